@@ -143,10 +143,8 @@ func (d *Delegation) Finish(t *Txn) {
 	t.status = statusAborted
 }
 
-// Abandon ends the delegate t without effect. Only the floor of its commit remains in d, because the gateway may use the numbers that t
-// has drawn.
-func (d *Delegation) Abandon(ctx context.Context, t *Txn) {
-	*d = Delegation{floor: hlc.Timestamp(t.floor.Load())}
+// Abandon ends the delegate t without effect.
+func Abandon(ctx context.Context, t *Txn) {
 	if t.status == statusOpen {
 		t.locks.premises = nil
 		t.reads.reset()                              // nobody has seen their results
@@ -175,7 +173,10 @@ func (d *Delegation) Join(t *Txn, node keys.NodeID) bool {
 		t.buf.adopt(w, t.savepoints)
 	}
 	t.writes += d.written
-	d.joinLocks(t)
+	if len(d.locks) > 0 {
+		t.requestLocks()
+		t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return append(l, d.locks...) })
+	}
 	t.meta.ReadTS, t.meta.WriteTS, t.meta.UncertaintyLimit, t.meta.Seq = d.meta.ReadTS, d.meta.WriteTS, d.meta.UncertaintyLimit, d.meta.Seq
 	t.snapshot.binding, t.snapshot.certainty = d.binding, d.certainty
 	t.snapshot.observed.Note(node, d.observed)
@@ -184,23 +185,18 @@ func (d *Delegation) Join(t *Txn, node keys.NodeID) bool {
 	return true
 }
 
-func (d *Delegation) joinLocks(t *Txn) {
-	if len(d.locks) > 0 {
-		t.requestLocks()
-		t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return append(l, d.locks...) })
+// Discard lets t continue without the work of its SoleWriter, which may still be running. d is its answer, or zero if there is none. spans may
+// have further locks of the delegate.
+func (d *Delegation) Discard(ctx context.Context, t *Txn, spans []keys.Span) {
+	for _, l := range d.locks {
+		spans = append(spans, keys.Span{Start: l.Key})
 	}
-}
-
-// Discard lets t continue without the work of its SoleWriter, which may still be running. d is its answer, or zero if there is none.
-func (d *Delegation) Discard(ctx context.Context, t *Txn) error {
-	base := t.meta.Seq
+	ops := make([]kv.Op, len(spans))
+	for i, s := range spans {
+		ops[i] = kv.Op{Kind: kv.OpUnlock, Key: s.Start, EndKey: s.End, UnlockFrom: t.meta.Seq + 1}
+	}
 	t.meta.Seq += delegateSeqs // see locktable.Table.ReleaseSince
-	t.CommitNotBefore(d.floor)
-	if len(d.locks) == 0 {
-		return nil
-	}
-	d.joinLocks(t)
-	return t.UnlockSince(ctx, base)
+	unlockBriefly(ctx, t, ops)
 }
 
 // Code encodes or decodes d.

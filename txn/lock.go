@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -213,4 +214,32 @@ func (t *Txn) UnlockReads(ctx context.Context, reads []Read) error {
 		return locks[:from+len(kept)]
 	})
 	return t.db.cfg.Sender.Send(ctx, b)
+}
+
+// unlockFailed releases the locks that a batch has taken before one of its waits has ended with err. The transaction does not know them.
+func unlockFailed(ctx context.Context, t *Txn, b *kv.Batch, err error) {
+	lock, refused := errors.AsType[*kv.LockNotAvailableError](err)
+	_, deadlock := errors.AsType[*kv.DeadlockError](err)
+	scans := b.Ops[0].Kind == kv.OpScan
+	if ended := deadlock || refused && (lock.TimedOut || scans) || ctx.Err() != nil; !ended || len(b.Ops) == 1 && !scans {
+		return
+	}
+	var ops []kv.Op
+	for i := range b.Ops {
+		if o := &b.Ops[i]; o.Lock != kv.LockNone && o.Seq != 0 {
+			ops = append(ops, kv.Op{Kind: kv.OpUnlock, Key: o.Key, EndKey: o.EndKey, UnlockFrom: o.Seq})
+		}
+	}
+	unlockBriefly(ctx, t, ops)
+}
+
+// unlockBriefly sends partial releases, even if ctx has ended. It does not wait for a new leaseholder, which has no such locks.
+func unlockBriefly(ctx context.Context, t *Txn, ops []kv.Op) {
+	if len(ops) == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), outcomeGrace)
+	defer cancel()
+	_ = t.db.cfg.Sender.Send(ctx, &kv.Batch{Header: t.header(), Ops: ops})
+	nextSeq(&t.meta) // a late copy must not release what the next request locks
 }

@@ -158,6 +158,8 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
 	if err == nil && !plain {
 		t.spilled.noteCrowd(b.Ops)
+	} else if !plain {
+		unlockFailed(ctx, t, b, err)
 	}
 	if err == nil && b.Fresh && b.Observed > m.ReadTS {
 		r.move(min(b.Observed, m.UncertaintyLimit))

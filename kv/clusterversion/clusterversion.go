@@ -24,9 +24,9 @@ type Version uint32
 
 const (
 	// Previous is the lowest cluster version with which this release runs.
-	Previous Version = 6
+	Previous Version = 7
 	// Latest is the version of this release, and of the clusters that it creates.
-	Latest Version = 6
+	Latest Version = 7
 )
 
 // Feature is a format or a message. Its value is the first Version that has it.

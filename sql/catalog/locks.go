@@ -107,23 +107,24 @@ func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) erro
 
 // Use is the use of a table or sequence, for another node.
 type Use struct {
-	ID   ID
-	Mode UseMode
+	ID      ID
+	Version uint32
+	Mode    UseMode
 }
 
 // AppendUses appends the uses of the transaction.
 func (l *Locks) AppendUses(dst []Use) []Use {
 	for _, u := range l.used {
-		dst = append(dst, Use{u.t.ID, u.mode})
+		dst = append(dst, Use{u.t.ID, u.t.Version, u.mode})
 	}
 	return dst
 }
 
-// TryUses begins uses of the versions in s. It returns false if one has been replaced, or if it would have to wait.
+// TryUses begins uses of tables in s. It returns false if one has another version now, or if it would have to wait.
 func (l *Locks) TryUses(s *Snapshot, uses []Use) bool {
 	for _, u := range uses {
 		t := Lockable(s.ByID(u.ID))
-		if t == nil || u.Mode >= useModes {
+		if t == nil || t.Version != u.Version || u.Mode >= useModes {
 			return false
 		}
 		if mode, used := l.use(t); used && mode >= u.Mode {

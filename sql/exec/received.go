@@ -79,7 +79,8 @@ func (o *receivedOp) Accept(h run.Hint) bool {
 	return h.Groups != nil
 }
 
-var errManyGroups = errors.New("exec: the partial groups exceed work_mem")
+// ErrManyGroups means that PartialGroups would need temporary files.
+var ErrManyGroups = errors.New("exec: the partial groups exceed work_mem")
 
 // PartialGroups executes a plan whose root is an aggregation for which scan.Mergeable is true. It passes the states of the groups to emit
 // in chunks, and returns their number.
@@ -101,7 +102,7 @@ func PartialGroups(ctx context.Context, p *plan.Physical, c *Context, emit func(
 			err = a.consume(a.in)
 		}
 		if err == nil && a.Spills() {
-			err = errManyGroups
+			err = ErrManyGroups
 		}
 		for from := 0; from < a.GroupCount() && err == nil; from += types.BatchSize {
 			n := min(a.GroupCount()-from, types.BatchSize)

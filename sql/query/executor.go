@@ -96,7 +96,9 @@ func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }
 
 // ForgetSequences discards the values for currval and lastval.
 func (ex *Executor) ForgetSequences() {
-	ex.sequences.last, ex.sequences.values = 0, map[types.OID]int64{}
+	q := &ex.sequences
+	q.last, q.drawn = 0, q.drawn[:0]
+	clear(q.values)
 }
 
 // Enter prepares the transaction for the execution of a plan, and returns this plan. Portals and all statements that contain a

@@ -1,6 +1,7 @@
 package query
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -28,30 +29,24 @@ func ReadsVirtual(p *plan.Physical) bool {
 	})
 }
 
-// Draw is a number that an agent has taken from a version of a sequence.
+// Draw is the last number that a statement has taken from a sequence.
 type Draw struct {
 	Sequence types.OID
-	Version  uint32
 	Value    int64
 }
 
-// drawsMax limits the draws of a statement in an agent.
-const drawsMax = 1 << 15
-
-// TakeDraws returns the draws of an agent's statement in their order, and forgets them.
-func (ex *Executor) TakeDraws() (draws []Draw) {
-	q := &ex.sequences
-	clear(q.values)
-	draws, q.draws, q.last = q.draws, nil, 0
-	return draws
+// drawnRun has the latest numbers of a sequence that an agent has drawn without a gap.
+type drawnRun struct {
+	seq         *catalog.Sequence
+	first, last int64
 }
 
-// LastDraws returns the results of currval, with that of lastval at the end.
-func (ex *Executor) LastDraws() (last []Draw) {
-	for _, d := range ex.sequences.draws {
-		last = append(slices.DeleteFunc(last, func(earlier Draw) bool { return earlier.Sequence == d.Sequence }), d)
+// Draws returns the results of currval in an agent, with that of lastval at the end.
+func (ex *Executor) Draws() (draws []Draw) {
+	for _, r := range ex.sequences.drawn {
+		draws = append(draws, Draw{types.OID(r.seq.ID), r.last})
 	}
-	return last
+	return draws
 }
 
 // NoteDraws makes draws the results of currval and lastval.
@@ -61,42 +56,42 @@ func (ex *Executor) NoteDraws(draws []Draw) {
 	}
 }
 
-// ReuseDraws makes nextval return these numbers first. So a statement leaves no gap if the gateway repeats the work of an agent. The
-// caller must pass nil at the end of the statement.
-func (ex *Executor) ReuseDraws(draws []Draw) {
+// UndoDraws gives the numbers of an agent back, unless others have drawn since. So the gateway can repeat the statement without a gap.
+func (ex *Executor) UndoDraws(ctx context.Context) {
 	q := &ex.sequences
-	if q.unused = nil; len(draws) > 0 {
-		q.unused = map[types.OID][]Draw{}
-	}
-	for _, d := range draws {
-		q.unused[d.Sequence] = append(q.unused[d.Sequence], d)
+	q.schema.Release(ctx, &q.reservation)
+	for _, r := range q.drawn {
+		q.schema.Undo(ctx, r.seq, r.first, r.last)
 	}
 }
 
 // draw fills out with the next numbers of a sequence.
 func (q *sequences) draw(ctx context.Context, id types.OID, out []int64) error {
-	coll, agent := q.state.Catalog(), q.state.Args.Agent
-	if !agent && q.unused == nil {
+	coll := q.state.Catalog()
+	if !q.state.Args.Agent {
 		return q.schema.Nextval(ctx, coll, id, out, q.reserving(id))
 	}
-	seq, err := sequence.ToChange(ctx, coll, id)
-	if err = cmp.Or(err, ctx.Err()); err != nil {
+	if err := cmp.Or(ctx.Err(), coll.UseRelation(ctx, catalog.ID(id), catalog.UseWrite)); err != nil {
 		return err
 	}
-	if agent && (seq.Cache > 1 || len(q.draws) > drawsMax) { // numbers from the caches of two nodes would not ascend
+	seq, err := sequence.Of(coll, id)
+	if err != nil || seq.Cache > 1 || seq.Cycle { // numbers from the caches of two nodes would not ascend, and a cycle cannot be undone
 		return q.state.RequireGateway()
 	}
-	for ; len(out) > 0 && len(q.unused[id]) > 0 && q.unused[id][0].Version == seq.Version; out = out[1:] {
-		out[0], q.unused[id] = q.unused[id][0].Value, q.unused[id][1:]
-	}
-	if len(out) == 0 {
-		return nil
-	}
-	if err := q.schema.Nextval(ctx, coll, id, out, q.reserving(id)); err != nil || !agent {
+	if err := q.schema.Nextval(ctx, coll, id, out, q.reserving(id)); err != nil {
 		return err
 	}
-	for _, value := range out {
-		q.draws = append(q.draws, Draw{id, seq.Version, value})
+	var run drawnRun
+	if i := slices.IndexFunc(q.drawn, func(r drawnRun) bool { return r.seq.ID == seq.ID }); i >= 0 {
+		run = q.drawn[i]
+		q.drawn = slices.Delete(q.drawn, i, i+1)
 	}
+	for _, value := range out {
+		if run.seq != seq || value != run.last+seq.Increment {
+			run = drawnRun{seq: seq, first: value}
+		}
+		run.last = value
+	}
+	q.drawn = append(q.drawn, run)
 	return nil
 }

@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"time"
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -24,9 +23,8 @@ type sequences struct {
 	last   types.OID
 	// reservation has the numbers for the AFTER triggers that are firing.
 	reservation sequence.Reservation
-	// draws belongs to Executor.TakeDraws, and unused to Executor.ReuseDraws.
-	draws  []Draw
-	unused map[types.OID][]Draw
+	// drawn has the numbers of an agent, with the most recently used sequence last.
+	drawn []drawnRun
 }
 
 // firing implements write.Host.Firing.
@@ -36,17 +34,10 @@ func (q *sequences) firing(done, left int) {
 	}
 }
 
-// releaseTimeout limits the release of numbers after a statement was cancelled.
-const releaseTimeout = 200 * time.Millisecond
-
 func (q *sequences) release() {
-	var ctx context.Context = q.state.Ctx
-	if q.state.Args.Agent && ctx.Err() != nil { // the gateway repeats the statement, and must not find a gap
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.Background(), releaseTimeout)
-		defer cancel()
+	if !q.state.Args.Agent || q.state.Ctx.Err() == nil { // otherwise UndoDraws follows
+		q.schema.Release(q.state.Ctx, &q.reservation)
 	}
-	q.schema.Release(ctx, &q.reservation)
 }
 
 // reserving returns the Reservation for a sequence, or nil if its counter is on this node, where a number needs no round trip.
@@ -107,7 +98,6 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 		return err
 	}
 	q.release()
-	delete(q.unused, seq)
 	if err := q.schema.Setval(ctx, q.state.Catalog(), seq, value, isCalled); err != nil {
 		return err
 	}

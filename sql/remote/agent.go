@@ -49,7 +49,7 @@ type work struct {
 // errDeclined is the reason to decline if no other error says why.
 var errDeclined = errors.New("remote: the agent cannot finish this request")
 
-// abandonTimeout limits the release of locks after a request has failed.
+// abandonTimeout limits the release of locks and numbers after a request has failed.
 const abandonTimeout = 200 * time.Millisecond
 
 // newAgent returns nil if the role can no longer log in.
@@ -113,7 +113,7 @@ func (a *agent) begin() *txn.Txn {
 // end removes all that the request has left in the session.
 func (a *agent) end(t *txn.Txn) {
 	s := a.State
-	a.Executor.TakeDraws()
+	a.Executor.ForgetSequences()
 	s.Txn.Catalog.Release()
 	t.Close()
 	s.Vars.EndTxn(false)
@@ -129,20 +129,23 @@ func (a *agent) end(t *txn.Txn) {
 func (a *agent) fail(t *txn.Txn, err error) {
 	s, r := a.State, &a.reply
 	a.CloseCursors()
-	*r = reply{status: r.status, result: result{draws: a.Executor.TakeDraws()}}
+	*r = reply{status: r.status}
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
 	lock, waited := errors.AsType[*kv.LockNotAvailableError](err)
 	switch {
 	case r.status == unknown:
-	case s.Ctx.Cause() == session.ErrNeedsGateway:
+	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups):
 		r.status = unsuitable
 	case deadlock || aborted || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
-	r.txn.Abandon(ctx, t)
+	if r.status != unknown {
+		a.Executor.UndoDraws(ctx)
+	}
+	txn.Abandon(ctx, t)
 }
 
 // run runs the request, and fills the answer.
@@ -160,6 +163,9 @@ func (a *agent) run() error {
 	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, uses, p.Tables); !ok || err != nil {
 		return cmp.Or(err, errDeclined)
 	}
+	if s.Node.Catalog.Snapshot().Fingerprint(s.Database) != a.req.fingerprint {
+		return errDeclined
+	}
 	s.OwnSnapshots, s.OuterSnapshots = !p.ReadsTables(), true
 	err = a.execute(c, params)
 	s.OwnSnapshots, s.OuterSnapshots = false, false
@@ -173,7 +179,7 @@ func (a *agent) run() error {
 		return err
 	}
 	r := &a.reply
-	r.draws, r.uuidTime, r.changes = a.Executor.LastDraws(), s.Eval.UUIDTime, s.Txn.Changes
+	r.draws, r.uuidTime, r.changes = a.Executor.Draws(), s.Eval.UUIDTime, s.Txn.Changes
 	err = a.conclude()
 	r.moved = txn.LeftNode(t) && a.req.part.yields == statementResult && !a.isAtData(footprintOf(c))
 	return err
@@ -190,14 +196,12 @@ func (a *agent) isAtData(f *footprint) bool {
 	return s.node == p.self
 }
 
-// checkEffects returns an error if the statement has had an effect that the answer cannot describe, or may have used another catalog.
+// checkEffects returns an error if the statement has had an effect that the answer cannot describe.
 func (a *agent) checkEffects() error {
 	s := a.State
-	if a.CloseCursors() || s.Txn.Deferred.Pending() || s.Eval.Random != nil || modesOf(s) != a.req.modes || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
+	if a.CloseCursors() || s.Txn.Deferred.Pending() || s.Journal.Used() || s.Eval.Random != nil ||
+		modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
 		return s.RequireGateway()
-	}
-	if s.Node.Catalog.Snapshot().Fingerprint(s.Database) != a.req.fingerprint {
-		return errDeclined
 	}
 	return cmp.Or(s.Ctx.Cause(), s.Node.Refused())
 }
@@ -205,12 +209,12 @@ func (a *agent) checkEffects() error {
 // conclude commits the transaction if it can, and otherwise prepares its return to the gateway.
 func (a *agent) conclude() error {
 	s, t, r := a.State, a.State.Txn.KV, &a.reply
+	s.Txn.Catalog.CommitAfterDefinitions()
 	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && s.Node.Catalog.Check() == nil {
 		deadline, err := s.AwaitCatalogLease()
 		if err != nil {
 			return err
 		}
-		s.Txn.Catalog.CommitAfterDefinitions()
 		t.SetWindow(0, deadline)
 		var memo kv.Coder
 		r.result.code(&memo)
@@ -280,7 +284,7 @@ func (a *agent) choose(st ast.Statement, generic *query.Plan, params []types.Dat
 		}
 	}
 	if !fits(generic) {
-		return nil, errDeclined
+		return nil, a.State.RequireGateway()
 	}
 	return generic, nil
 }

@@ -90,12 +90,7 @@ func (g *Gateway) Enabled() bool {
 }
 
 // EndStatement is called after the last attempt of each statement.
-func (g *Gateway) EndStatement() {
-	if g.tried {
-		g.tried = false
-		g.Executor.ReuseDraws(nil)
-	}
-}
+func (g *Gateway) EndStatement() { g.tried = false }
 
 // tasksOf returns the tasks of a statement, which are valid until the next call.
 func (g *Gateway) tasksOf(st *Statement, snapshot *catalog.Snapshot) []task {
@@ -288,19 +283,18 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 		s.Eval.UUIDTime = r.uuidTime
 		return Outcome{Done: true, Count: r.count, Batches: batches, Committed: r.status == committed}, nil
 	}
-	return Outcome{}, g.discard(&r, role)
+	return Outcome{}, g.discard(&r, role, st.Chosen.Plan)
 }
 
 // discard prepares the session to run a statement itself. It returns an error if the statement has failed.
-func (g *Gateway) discard(r *reply, role txn.Role) error {
+func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
 	s := g.State
 	if role == txn.SoleWriter {
-		if err := r.txn.Discard(context.WithoutCancel(s.Ctx), s.Txn.KV); err != nil {
-			return err
+		var unknownLocks []keys.Span
+		for i := 0; r.status == unknown && i < len(p.Tables); i++ {
+			unknownLocks = append(unknownLocks, p.Tables[i].Span())
 		}
-	}
-	if r.status != finished { // such an answer has only the last draws
-		g.Executor.ReuseDraws(r.draws)
+		r.txn.Discard(s.Ctx, s.Txn.KV, unknownLocks)
 	}
 	if r.failure != nil {
 		return cmp.Or(kv.Codec{}.ReadError(r.failure))

@@ -168,7 +168,7 @@ func (r *reply) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.commitTS)
 	r.txn.Code(c)
 	for i := range kv.CodeList(c, &r.uses) {
-		kv.CodeInts(c, &r.uses[i].ID)
+		kv.CodeInts(c, (*uint32)(&r.uses[i].ID), &r.uses[i].Version)
 		kv.CodeInts(c, &r.uses[i].Mode)
 	}
 	r.changes.Code(c)
@@ -182,7 +182,7 @@ func (r *result) code(c *kv.Coder) {
 	}
 	for i := range kv.CodeList(c, &r.draws) {
 		d := &r.draws[i]
-		kv.CodeInts(c, (*uint32)(&d.Sequence), &d.Version)
+		kv.CodeInts(c, &d.Sequence)
 		kv.CodeInts(c, &d.Value)
 	}
 }

@@ -237,6 +237,10 @@ func (p *placer) parts(n plan.PhysNode, limited bool) (tasks []task) {
 		if reduces = true; n.Lateral {
 			inputs = inputs[:1]
 		}
+	case *plan.PFilter:
+		if n.Once {
+			return nil
+		}
 	case *plan.PAppend:
 		if n.Prune != nil {
 			return nil

@@ -63,3 +63,8 @@ func (s *Set) Adopt(encoded []byte) error {
 	s.texts.encoded = bytes.Clone(encoded)
 	return nil
 }
+
+// HasLastingChanges reports whether the transaction has assigned a value without LOCAL.
+func (s *Set) HasLastingChanges() bool {
+	return slices.ContainsFunc(s.undo, func(u undoRecord) bool { return !u.local })
+}

@@ -201,3 +201,38 @@ func TestRequestsOfShop(t *testing.T) {
 		}
 	})
 }
+
+// TestNumbersUnderLocks checks that numbers follow the order of a row lock, also if an agent declines after it has drawn one.
+func TestNumbersUnderLocks(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE a AS SELECT 0 v; CREATE SEQUENCE s", nil)
+		const update = "UPDATE a SET v = nextval('s') RETURNING 1 / (new.v > old.v)::int"
+		other := connect(t, c, 3)
+		done := make(chan error)
+		time.AfterFunc(time.Second, func() {
+			_, err := other.Exec(t.Context(), update)
+			done <- err
+		})
+		exec(t, s, update+", pg_sleep(2), pg_notify('c', '')")
+		require.NoError(t, <-done)
+	})
+}
+
+// TestFailedWaitLeavesNoLocks lets a statement lock one row, and fail at the next.
+func TestFailedWaitLeavesNoLocks(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE a (k int PRIMARY KEY, v int); INSERT INTO a VALUES (1, 0), (2, 0)", nil)
+		exec(t, connect(t, c, 2), "BEGIN; UPDATE a SET v = 1 WHERE k = 2")
+		for _, remote := range []string{"on", "off"} {
+			for _, timeout := range []string{"statement_timeout", "lock_timeout"} {
+				for _, text := range []string{"UPDATE a SET v = 2", "UPDATE a SET v = 2 WHERE v >= 0", "SELECT FROM a FOR UPDATE NOWAIT", "SELECT FROM a WHERE v >= 0 FOR UPDATE NOWAIT"} {
+					exec(t, s, "BEGIN; SET spanlite.remote_execution = "+remote+"; SET "+timeout+" = 200; SAVEPOINT s")
+					_, err := s.Exec(t.Context(), text)
+					require.Error(t, err)
+					assert.NoError(t, try(t, c, 3, "SELECT FROM a WHERE k = 1 FOR UPDATE NOWAIT"), "%s, %s: %s", remote, timeout, text)
+					exec(t, s, "ROLLBACK")
+				}
+			}
+		}
+	})
+}

@@ -143,8 +143,8 @@ func Of(coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
 	}
 }
 
-// ToChange is like Of for a transaction that changes the counter. ALTER SEQUENCE and this transaction wait for each other.
-func ToChange(ctx context.Context, coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
+// toChange is like Of for a transaction that changes the counter. ALTER SEQUENCE and this transaction wait for each other.
+func toChange(ctx context.Context, coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
 	if _, err := Of(coll, oid); err != nil {
 		return nil, err
 	}
@@ -157,7 +157,7 @@ func ToChange(ctx context.Context, coll *catalog.Collection, oid types.OID) (*ca
 // Nextval stores the next numbers of a sequence in out. It is not part of the transaction: no two calls return the same number,
 // and numbers are lost if the transaction rolls back. r may be nil.
 func (c *Counters) Nextval(ctx context.Context, coll *catalog.Collection, oid types.OID, out []int64, r *Reservation) error {
-	seq, err := ToChange(ctx, coll, oid)
+	seq, err := toChange(ctx, coll, oid)
 	if err != nil {
 		return err
 	}
@@ -337,7 +337,7 @@ func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catal
 
 // Setval sets the result of the next Nextval: value if isCalled is false, and otherwise the number after it.
 func (c *Counters) Setval(ctx context.Context, coll *catalog.Collection, oid types.OID, value int64, isCalled bool) error {
-	seq, err := ToChange(ctx, coll, oid)
+	seq, err := toChange(ctx, coll, oid)
 	if err != nil {
 		return err
 	}

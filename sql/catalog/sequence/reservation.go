@@ -67,12 +67,19 @@ func (r *Reservation) take(seq *catalog.Sequence, n int) (b *block, size int64) 
 // Release gives the unused numbers of r back. If a counter has changed since the allocation, its sequence skips them instead.
 func (c *Counters) Release(ctx context.Context, r *Reservation) {
 	for k, s := range r.sequences {
-		if s.left == 0 {
-			continue
+		if s.left > 0 {
+			c.giveBack(ctx, k, s.next+(s.left-1)*s.step, s.left*s.step)
 		}
-		last := strconv.AppendInt(nil, s.next+(s.left-1)*s.step, 10)
-		back := kv.Op{Kind: kv.OpIncrement, Key: Key(k.id, k.incarnation), Delta: -s.left * s.step, Expected: last}
-		_ = c.db.Send(ctx, &kv.Batch{Ops: []kv.Op{back}})
 	}
 	r.sequences = nil
+}
+
+// Undo gives the numbers from first to last back, like Release. The caller must have drawn all of them, and nobody may have seen them.
+func (c *Counters) Undo(ctx context.Context, seq *catalog.Sequence, first, last int64) {
+	c.giveBack(ctx, cacheKey{seq.ID, seq.Incarnation}, last, last-first+seq.Increment)
+}
+
+func (c *Counters) giveBack(ctx context.Context, k cacheKey, last, distance int64) {
+	back := kv.Op{Kind: kv.OpIncrement, Key: Key(k.id, k.incarnation), Delta: -distance, Expected: strconv.AppendInt(nil, last, 10)}
+	_ = c.db.Send(ctx, &kv.Batch{Ops: []kv.Op{back}})
 }

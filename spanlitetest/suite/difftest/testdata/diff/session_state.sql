@@ -63,3 +63,8 @@ drop table child;
 select children() from one;
 select setseed(0.5) from one;
 select random() from one;
+begin;
+set local app.tenant = 'c';
+select set_config('app.tenant', 'c', false) from one;
+commit;
+show app.tenant;
