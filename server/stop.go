@@ -92,7 +92,7 @@ func (c *cluster) watchPeers(ctx context.Context, cancel context.CancelCauseFunc
 }
 
 // alone reports whether this is the only node of its cluster.
-func (c *cluster) alone() bool { return len(c.registry.Nodes()) <= 1 }
+func (c *cluster) alone() bool { return c.registry.Alone() }
 
 // CutOff reports whether most replicas of range 1 cannot be reached. Nothing can be committed then.
 func (n *Node) CutOff() bool { return n.cluster != nil && n.cluster.cutOff() }

@@ -221,7 +221,14 @@ func unlockFailed(ctx context.Context, t *Txn, b *kv.Batch, err error) {
 	lock, refused := errors.AsType[*kv.LockNotAvailableError](err)
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	scans := b.Ops[0].Kind == kv.OpScan
-	if ended := deadlock || refused && (lock.TimedOut || scans) || ctx.Err() != nil; !ended || len(b.Ops) == 1 && !scans {
+	if ended := deadlock || refused && (lock.TimedOut || scans) || ctx.Err() != nil; ended {
+		unlockBatch(ctx, t, b)
+	}
+}
+
+// unlockBatch releases the locks that a failed batch may have taken.
+func unlockBatch(ctx context.Context, t *Txn, b *kv.Batch) {
+	if len(b.Ops) == 1 && b.Ops[0].Kind != kv.OpScan {
 		return
 	}
 	var ops []kv.Op

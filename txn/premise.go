@@ -19,7 +19,8 @@ func (r *reading) readsEarly(reads []Read, opt KeyOptions) bool {
 	if !lock.Early || len(reads) > 1 || opt.Try || lock.IfAbsent || r.at.own != nil || !r.t.spilled.empty() {
 		return false
 	}
-	return lock.Strength == kv.LockNoKeyUpdate || lock.Strength == kv.LockNone && r.isolation() == kv.ReadCommitted
+	// A transaction with a premise is ordered after an undecided commit. So its plain reads must not pass the other writes of this commit.
+	return lock.Strength == kv.LockNoKeyUpdate || lock.Strength == kv.LockNone && r.isolation() == kv.ReadCommitted && len(r.t.locks.premises) == 0
 }
 
 // hasPremiseNear reports whether the transaction has a premise in the table of key. Its own rows and index entries there may then be

@@ -96,8 +96,8 @@ func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait k
 	}
 	if b.Wait = wait; opt.Try {
 		err = r.try(ctx, b, reads)
-	} else {
-		err = r.send(ctx, b)
+	} else if err = r.send(ctx, b); reads[0].Lock.Wait == kv.WaitError && isLocked(err) {
+		unlockBatch(ctx, r.t, b)
 	}
 	if err == nil {
 		err = r.noteKeys(ctx, b.Ops, wait)

@@ -93,7 +93,7 @@ func startProfile(ctx context.Context, httpAddr string) (profile, error) {
 	if err != nil {
 		return profile{}, err
 	}
-	if _, err := io.WriteString(conn, "GET /debug/pprof/profile?seconds=86400 HTTP/1.0\r\n\r\n"); err != nil {
+	if _, err := io.WriteString(conn, "GET /debug/pprof/profile?seconds=86400 HTTP/1.0\r\nHost: "+httpAddr+"\r\n\r\n"); err != nil {
 		conn.Close()
 		return profile{}, err
 	}

@@ -352,6 +352,16 @@ func (r *Registry) StoreNode(s keys.StoreID) (keys.NodeID, bool) {
 	return 0, false
 }
 
+// Alone reports whether Nodes returns only this node. It does not allocate.
+func (r *Registry) Alone() bool {
+	for n, rec := range r.view.Load().nodes {
+		if n != r.cfg.Self && rec.State != Decommissioned {
+			return false
+		}
+	}
+	return true
+}
+
 // Nodes returns the ids of all nodes that are not decommissioned. The id of this node comes last.
 func (r *Registry) Nodes() []keys.NodeID {
 	v := r.view.Load()

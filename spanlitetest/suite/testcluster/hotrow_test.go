@@ -153,3 +153,24 @@ func followLostCommit(t *testing.T, text string) (got string) {
 	})
 	return got
 }
+
+// TestHotRowAsMutex checks that a transaction sees all writes of the one whose lock it has got early.
+func TestHotRowAsMutex(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, first := startHotRow(t)
+		second := readCommitted(t, c, 1)
+		exec(t, first, "INSERT INTO hot VALUES (2, 'b', 0, 0)")
+		exec(t, first, "BEGIN; "+hotUpdate+"; UPDATE hot SET n = 1 WHERE id = 2")
+		committed := make(chan error)
+		time.AfterFunc(hotRound, func() {
+			_, err := first.Exec(t.Context(), "COMMIT")
+			committed <- err
+		})
+		exec(t, second, "BEGIN")
+		exec(t, second, hotUpdate)
+		tag, err := second.Tag(t.Context(), "UPDATE hot SET n = 2 WHERE id = 2 AND n = 1")
+		require.NoError(t, <-committed)
+		require.NoError(t, err)
+		require.Equal(t, "UPDATE 1", tag)
+	})
+}

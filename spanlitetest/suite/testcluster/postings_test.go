@@ -108,7 +108,9 @@ func TestPostingsInCluster(t *testing.T) {
 		var first, second int
 		for _, s := range nodes {
 			const search = "SELECT count(*) FROM doc WHERE words @@ 'a'"
+			exec(t, s, "SET spanlite.remote_execution = off") // the lists must travel
 			first, second = first+bytesMoved(t, s, search), second+bytesMoved(t, s, search)
+			exec(t, s, "RESET spanlite.remote_execution")
 		}
 		require.Less(t, 10*second, first, "the second search uses the cache")
 		splitLists(t, c, nodes[0], "doc", 700)

@@ -187,7 +187,7 @@ func TestRequestsOfShop(t *testing.T) {
 			for run := range 6 {
 				n := fmt.Sprint(run)
 				values := strings.NewReplacer("::", "::", ":n", "500", ":s", "1", ":k", n+"000", ":u", n, ":t", n, ":p", n, ":o", n)
-				time.Sleep(30 * time.Millisecond)
+				time.Sleep(470 * time.Millisecond) // the cleanup of the previous commit ends
 				sent := c.Node(1).RequestsSent()
 				before, _ := c.Node(2).LogWrites()
 				for statement := range strings.SplitSeq(strings.TrimSuffix(values.Replace(script), ";"), ";") {
