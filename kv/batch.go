@@ -255,7 +255,7 @@ type EndTxn struct {
 	Commit bool
 	// OnePhase says that the batch has all writes of the transaction, and that Reads has all spans that it has read. Then the
 	// transaction can commit directly, without intents and a record. If the batch spans ranges, kv/dist returns a
-	// CrossRangeError, and the coordinator commits with intents.
+	// CrossRangeError, and the coordinator uses a joint commit or intents.
 	OnePhase bool
 	// Joint makes a one-phase commit a joint commit, in several ranges of one store (txn/DESIGN.md). If this is not possible, the error
 	// is a CrossRangeError, whose Within is set if only Locks prevent it. After a success, InFlight has the keys of the receipts.

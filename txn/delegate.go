@@ -185,8 +185,8 @@ func (d *Delegation) Join(t *Txn, node keys.NodeID) bool {
 	return true
 }
 
-// Discard lets t continue without the work of its SoleWriter, which may still be running. d is its answer, or zero if there is none. spans may
-// have further locks of the delegate.
+// Discard lets t continue without the work of its SoleWriter, which may still be running. d is its answer, or zero if there is none.
+// It tries to release the delegate's locks: those in d, and all in spans.
 func (d *Delegation) Discard(ctx context.Context, t *Txn, spans []keys.Span) {
 	for _, l := range d.locks {
 		spans = append(spans, keys.Span{Start: l.Key})

@@ -1,4 +1,5 @@
-// Package txn is the transaction coordinator. It runs at the gateway, in the session's goroutine.
+// Package txn is the transaction coordinator. It runs at the gateway, in the session's goroutine. A delegate continues a
+// transaction on another node for one statement (delegate.go).
 //
 // # Model
 //
@@ -73,7 +74,7 @@
 //	                  not committed, the query prevents the lost attempt from taking
 //	                  effect later, and the commit is sent again.
 //	several ranges    recover.go: ask the record's range, and decide a STAGING
-//	                  record by its intents, as any transaction may.
+//	                  record by its intents or receipts, as any transaction may.
 //
 // A delegate on another node can commit for the gateway, which then asks in the same way (grant.go).
 //

@@ -3,7 +3,6 @@ package txn
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -39,21 +38,6 @@ func NewGrant(t *Txn, span keys.Span) Grant {
 	t.db.registry.add(t)
 	now := t.db.cfg.Clock.Now()
 	return Grant{Span: keys.Span{Start: span.Start, End: endOf(span)}, At: now, Until: min(now.Add(grantLife), t.db.cfg.Clock.Bound())}
-}
-
-// Append appends the encoded grant to dst.
-func (g *Grant) Append(dst []byte) []byte {
-	le := binary.LittleEndian
-	dst = append(le.AppendUint32(dst, uint32(len(g.Span.Start))), g.Span.Start...)
-	dst = append(le.AppendUint32(dst, uint32(len(g.Span.End))), g.Span.End...)
-	return le.AppendUint64(le.AppendUint64(dst, uint64(g.At)), uint64(g.Until))
-}
-
-// DecodeGrant decodes the result of Append. The grant refers to src.
-func DecodeGrant(src []byte) (Grant, error) {
-	r := kv.NewWireReader(src)
-	g := Grant{Span: keys.Span{Start: r.Bytes(), End: r.Bytes()}, At: r.TS(), Until: r.TS()}
-	return g, r.Done()
 }
 
 // granted is the state of a committer during Grant.Commit. It is zero at other times.

@@ -15,8 +15,6 @@ import (
 func (c *cluster) granted(ks ...string) (gateway, delegate *txn.Txn, g txn.Grant) {
 	gateway, delegate = c.db.Begin(committed), c.db.Begin(committed)
 	g = txn.NewGrant(gateway, keys.Span{Start: key("c"), End: key("x")})
-	g, err := txn.DecodeGrant(g.Append(nil))
-	require.NoError(c.t, err)
 	g.Until = g.At.Add(time.Hour) // a new lease moves the clock
 	*delegate.Meta() = *gateway.Meta()
 	for _, k := range ks {

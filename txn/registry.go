@@ -39,7 +39,7 @@ type registryEntry struct {
 	registered bool
 	// announced is true if a client may know the number.
 	announced bool
-	// delegate is true if the transaction belongs to another gateway. It is then never in this registry.
+	// delegate is true if the transaction belongs to another gateway. It is then never in registryShard.txns.
 	delegate bool
 	number   Number
 }
@@ -47,7 +47,7 @@ type registryEntry struct {
 // Info describes a transaction to other nodes.
 type Info struct {
 	ID        kv.TxnID
-	Gateway keys.NodeID
+	Gateway   keys.NodeID
 	Number    Number
 	ForClient bool // Options.ForClient
 	Name      string

@@ -43,5 +43,5 @@
 //
 // Each part has a copy of the transaction's metadata. The transaction gets the largest of their write timestamps. A commit
 // without in-flight writes (see parallel commit) is sent after all other parts have succeeded. kv.CrossRangeError is returned
-// before anything is sent.
+// before anything is written.
 package dist

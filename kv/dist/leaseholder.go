@@ -1,17 +1,17 @@
 package dist
 
 import (
-"bytes"
-"math/rand/v2"
+	"bytes"
+	"math/rand/v2"
 
-"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 const (
 	// leaseholderRanges is the number of ranges by which Leaseholder judges a span.
 	leaseholderRanges = 32
-	// doubtEvery is the mean number of conflicts after which Leaseholder forgets the leases that have caused one.
-	doubtEvery = 1024
+	// forgetEvery is the mean number of conflicts after which Leaseholder forgets the leases that have caused one.
+	forgetEvery = 1024
 )
 
 // Leaseholder returns the node that has the leases of a span, as far as the cache knows. It returns 0 if the cache knows none. If there are
@@ -27,7 +27,7 @@ func (s *Sender) Leaseholder(span keys.Span) (node keys.NodeID, ok bool) {
 			first, node = e, lease.Node
 		} else if known && lease.Node != node {
 			// Only a request corrects a lease in the cache. So a range that this node no longer uses could disagree forever.
-			if rand.IntN(doubtEvery) == 0 {
+			if rand.IntN(forgetEvery) == 0 {
 				first.setLease(0)
 				e.setLease(0)
 			}

@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/placement"
 )
 
-// PrepareRange lets a range begin at key, for data that the store to is about to load. It brings the lease there while the range is
+// PrepareRange lets a range begin at key, for data that a store (to) is about to load. It brings the lease there while the range is
 // empty, if placement permits this. If to is 0, the lease stays. The boundary counts as one that a store has chosen.
 func (s *Store) PrepareRange(ctx context.Context, key keys.Key, to keys.StoreID) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)

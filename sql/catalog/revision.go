@@ -68,7 +68,7 @@ func versionHash(d Descriptor) uint64 {
 	return x ^ x>>31
 }
 
-// revise notes the change of an object. was is nil for a new object, and is for a dropped one.
+// revise notes the change of an object. A new object has was == nil, and a dropped one has is == nil.
 func (e *SnapshotEdit) revise(was, is Descriptor) {
 	d, growth := is, 0
 	if was == nil {

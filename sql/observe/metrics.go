@@ -20,8 +20,8 @@ type Metrics struct {
 	PlanMisses atomic.Int64 `help:"Statements that had to be planned."`
 
 	PushdownFallbacks atomic.Int64 `help:"Scans that have read plain rows because their pushed-down work failed."`
-	RemoteRuns atomic.Int64 `help:"Statements and parts of plans that other nodes have run for this one."`
-	RemoteFallbacks atomic.Int64 `help:"Statements and parts of plans that this node has run itself after it had sent them to another one."`
+	RemoteRuns        atomic.Int64 `help:"Statements and parts of plans that other nodes have run for this one."`
+	RemoteFallbacks   atomic.Int64 `help:"Statements and parts of plans that this node has run itself after it had sent them to another one."`
 
 	latencies [len(statementKinds)]histogram.Durations
 	retries   [len(retryReasons)]atomic.Int64

@@ -23,7 +23,7 @@ type sequences struct {
 	last   types.OID
 	// reservation has the numbers for the AFTER triggers that are firing.
 	reservation sequence.Reservation
-	// drawn has the numbers of an agent, with the most recently used sequence last.
+	// drawn has one run for each sequence that an agent has used. The most recent one is last.
 	drawn []drawnRun
 }
 

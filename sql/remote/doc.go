@@ -9,9 +9,9 @@
 // (catalog.Snapshot.Fingerprint). So it uses the ordinary planner, privileges, triggers and memory accounts, and no plan is ever encoded.
 // A request has all that the agent needs, and no state outlives its answer.
 //
-// # Placement
+// # Sites
 //
-// The gateway decides for each execution, by the leaseholders that it knows (placement.go):
+// The gateway decides for each execution, by the leaseholders that it knows (sites.go):
 //
 //  1. If all tables are on one other node, the whole statement runs there. A write outside of a block also commits there (txn.Grant).
 //  2. Otherwise, a large query sends each part that reduces the rows of one node to that node. An aggregation over partitions runs on all
@@ -23,7 +23,7 @@
 // # Fallback
 //
 // Only the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
-// statement itself, as it does if the answer is lost. The exceptions are deadlocks and lock timeouts, for which the client must
+// statement itself, as it does if the answer is lost. The exceptions are aborts, deadlocks and lock timeouts: the client must
 // not wait twice. An agent that declines gives its numbers back to their sequences, unless others have drawn since.
 //
 // An agent declines after an error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's

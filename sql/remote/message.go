@@ -120,7 +120,7 @@ type status uint8
 const (
 	// unknown means that there is no answer, or that the agent does not know the outcome of its commit.
 	unknown status = iota
-	// declined means that the request has had no effect. After unsuitable, the next execution would probably end alike.
+	// declined means that the request has had no effect. After unsuitable, the next execution would probably be declined too.
 	declined
 	unsuitable
 	finished

@@ -59,8 +59,8 @@ func (e *evaluation) resolveReceipt(o *kv.Op) error {
 	return cmp.Or(err, c.Close())
 }
 
-// mustAwaitReceipts reports whether a request uses keys that are in doubt. The operations that end a transaction use no versions.
-func mustAwaitReceipts(req *replica.Request) bool {
+// awaitsReceipts reports whether a request uses keys that are in doubt. The operations that end a transaction use no versions.
+func awaitsReceipts(req *replica.Request) bool {
 	if req.InDoubt() == nil {
 		return false
 	}

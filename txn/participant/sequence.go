@@ -192,7 +192,7 @@ func (p *Participant) Skip(req *replica.Request, i int) bool {
 func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	b := req.Batch
 	p.crowd.note(b)
-	if mustAwaitReceipts(req) {
+	if awaitsReceipts(req) {
 		return false, nil
 	}
 	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpGet && b.Ops[0].Lock == kv.LockNone {
@@ -325,7 +325,7 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 		c := st.intent
 		st.intent = nil
 		return p.waitUnlisted(ctx, req, st, c)
-	case mustAwaitReceipts(req):
+	case awaitsReceipts(req):
 		return p.awaitReceipts(ctx, req, st)
 	}
 	return ctx.Err()
