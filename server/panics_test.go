@@ -95,10 +95,18 @@ func TestPlantedPanics(t *testing.T) {
 	c.await("SELECT count(*) FROM spanlite_jobs WHERE kind IN ('create index', 'validate constraint')", "[0]")
 	allServe()
 
+	// The gateway runs the statement itself after an agent has failed.
+	plant("remote.(*agent)")
+	for _, c := range clients {
+		c.must(ctx, "SET max_parallel_workers_per_gather = 0")
+		require.Equal(t, "[2000]", c.line("SELECT count(*) FROM t WHERE buggy(v) > 1000"))
+	}
+	allServe()
+
 	// The gateway evaluates the condition itself after the leaseholder has failed.
 	plant("remoteScan")
 	for _, c := range clients {
-		c.must(ctx, "SET max_parallel_workers_per_gather = 0; SET spanlite.scan_page_size = 100") // the first page of a scan has plain rows
+		c.must(ctx, "SET spanlite.remote_execution = off; SET spanlite.scan_page_size = 100") // the first page of a scan has plain rows
 		require.Equal(t, "[2000]", c.line("SELECT count(*) FROM t WHERE buggy(v) > 1000"))
 	}
 	allServe()

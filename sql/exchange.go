@@ -32,6 +32,9 @@ func (srv *Server) newAgent(ctx context.Context, args session.Args) (remote.Sess
 	return srv.assemble(state).remoteParts(), nil
 }
 
+// RequireGateway is session.State.RequireGateway, for system functions.
+func (s *Session) RequireGateway() error { return s.state.RequireGateway() }
+
 func (s *Session) remoteParts() remote.Session {
 	return remote.Session{State: s.state, Planner: s.planner, Executor: s.executor, CloseCursors: func() bool {
 		open := len(s.portals.named) > 0

@@ -18,8 +18,12 @@ import (
 // Registry returns all functions and operators: the built-in ones, those of the extensions, and the system functions. It is built
 // once and immutable.
 var Registry = sync.OnceValue(func() *expr.Registry {
+	ofCatalog := sysfunc.Functions(func(s *Session) sysfunc.Host { return &s.host.Catalog })
+	for _, f := range ofCatalog {
+		f.Calls &^= expr.NeedsGateway // an agent has the same catalog
+	}
 	functions := slices.Concat(
-		sysfunc.Functions(func(s *Session) sysfunc.Host { return &s.host.Catalog }),
+		ofCatalog,
 		functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files }),
 		functionsOf(advisory.Functions, func(s *Session) *advisory.Locks { return s.advisory }),
 		functionsOf(cursorFunctions, func(s *Session) *portals { return s.portals }),
@@ -35,9 +39,6 @@ func functionsOf[P any](bodies map[string]func(P, *expr.EvalContext, []types.Dat
 	var functions []*expr.Function
 	for signature, body := range bodies {
 		call := func(s *Session, ec *expr.EvalContext, _ *expr.Call, args []types.Datum) (types.Datum, error) {
-			if err := s.state.RequireGateway(); err != nil {
-				return types.Null, err
-			}
 			return body(part(s), ec, args)
 		}
 		functions = append(functions, expr.SystemFunc(signature, call)...)
@@ -50,9 +51,6 @@ func setFunctionsOf[P any](bodies map[string]func(P, *expr.EvalContext, []types.
 	var functions []*expr.Function
 	for signature, body := range bodies {
 		call := func(s *Session, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
-			if err := s.state.RequireGateway(); err != nil {
-				return nil, err
-			}
 			return body(part(s), ec, args)
 		}
 		functions = append(functions, expr.SystemSetFunc(signature, call)...)

@@ -131,7 +131,8 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 		err := s.cfg.Local.Send(ctx, b)
 		if err == nil || classify(err) == passUp {
 			if b.Trace != nil {
-				b.Trace.Answered(b.RangeID, b.GatewayNode, b, false)
+				local, _ := e.desc.Replica(s.cfg.LocalStore)
+				b.Trace.Answered(b.RangeID, local.Node, b, false)
 			}
 			return err
 		}

@@ -205,7 +205,7 @@ func (s *Store) Admin(ctx context.Context, req *AdminRequest) (*AdminReply, erro
 		}
 		return reply, s.transferLease(ctx, h, req.Store)
 	case VerbSend:
-		return reply, s.sendLease(ctx, req.Range, req.Store)
+		return reply, s.loads.groups.sendLease(ctx, req.Range, req.Store)
 	case VerbOffer:
 		reply.Refused = req.Offer == nil || !s.acceptOffer(req.Range, *req.Offer)
 		return reply, nil

@@ -50,7 +50,7 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 		return 0, fmt.Errorf("%s: %w", m, err)
 	}
 	if m.WithGroup {
-		s.sendAfter(placement.Move{To: m.To, Hold: m.Hold, Reason: fmt.Sprintf("it is used together with %s", id)}, members)
+		s.loads.groups.sendAfter(placement.Move{To: m.To, Hold: m.Hold, Reason: fmt.Sprintf("it is used together with %s", id)}, members)
 	}
 	if m.Relieves {
 		s.loads.usage.relieved()
@@ -167,7 +167,7 @@ func behind(st *raftgroup.Status, store keys.StoreID) bool {
 // carryOut executes one move. It stops waiting when ctx ends.
 func (s *Store) carryOut(ctx context.Context, id keys.RangeID, h *handle, m placement.Move) error {
 	if m.Limit != (placement.Limit{}) {
-		if err := s.offerMove(ctx, h, m); err != nil {
+		if err := s.loads.groups.offerMove(ctx, h, m); err != nil {
 			return err
 		}
 	}
@@ -194,7 +194,7 @@ func (s *Store) carryOut(ctx context.Context, id keys.RangeID, h *handle, m plac
 		}
 		// The copy may have taken long, so make the offer again. It is too late for a refusal.
 		m.Limit, m.Gathers = placement.Limit{}, false
-		if err := s.offerMove(ctx, h, m); err != nil {
+		if err := s.loads.groups.offerMove(ctx, h, m); err != nil {
 			return err
 		}
 		return s.transferLease(ctx, h, m.To)
@@ -363,7 +363,7 @@ func (s *Store) transferAndHold(ctx context.Context, h *handle, to keys.StoreID,
 	} else if rd, ok := h.r.Desc().Replica(to); ok && s.host.Liveness().StoreAlive(to) && !s.cfg.Placement.NoBalance {
 		// Ignore the error: the transfer does not depend on the offer.
 		m := placement.Move{Kind: placement.TransferLease, From: s.id.Store, To: to, ToNode: rd.Node, Hold: hold, Reason: reason}
-		_ = s.offerMove(ctx, h, m)
+		_ = s.loads.groups.offerMove(ctx, h, m)
 	}
 	return s.transferLease(ctx, h, to)
 }

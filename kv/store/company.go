@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/affinity"
@@ -49,18 +50,27 @@ func (h *handle) company() company {
 	return company{}
 }
 
+// grouper finds the groups of a store's ranges, and moves their leases together.
+type grouper struct {
+	store *Store
+	// comparing is true while compareSamples runs.
+	comparing atomic.Bool
+}
+
 // maybeCompareSamples starts compareSamples, unless it still runs. pulse calls it, and must not wait for other nodes.
-func (s *Store) maybeCompareSamples() {
-	if len(s.cfg.Registry.Nodes()) > 1 && s.loads.comparing.CompareAndSwap(false, true) {
+func (g *grouper) maybeCompareSamples() {
+	s := g.store
+	if len(s.cfg.Registry.Nodes()) > 1 && g.comparing.CompareAndSwap(false, true) {
 		s.background(func(ctx context.Context) {
-			defer s.loads.comparing.Store(false)
-			s.compareSamples(ctx)
+			defer g.comparing.Store(false)
+			g.compareSamples(ctx)
 		})
 	}
 }
 
 // compareSamples asks the other stores with load for their parts of the sampled transactions, and counts the crossing commits.
-func (s *Store) compareSamples(ctx context.Context) {
+func (g *grouper) compareSamples(ctx context.Context) {
+	s := g.store
 	var answers []affinity.Answer
 	if marks := s.loads.tracker.Due(time.Now()); len(marks) > 0 && s.loads.total() >= s.cfg.Placement.ActiveLoad() {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -104,7 +114,8 @@ type reviewed struct {
 }
 
 // reviewCompany updates the company of the ranges in busy, which has those with the most load first.
-func (s *Store) reviewCompany(stores []placement.Store, busy []*handle) {
+func (g *grouper) reviewCompany(stores []placement.Store, busy []*handle) {
+	s := g.store
 	var list []reviewed
 	var members []affinity.Member
 	byEnd := map[string]int{}
@@ -160,7 +171,8 @@ type headMove struct {
 }
 
 // sendAfter makes the members of a group follow the move of its head.
-func (s *Store) sendAfter(m placement.Move, members []*handle) {
+func (g *grouper) sendAfter(m placement.Move, members []*handle) {
+	s := g.store
 	f := &headMove{m, time.Now().Add(s.cfg.Placement.Cooldown)}
 	for _, h := range members {
 		h.follow.Store(f)

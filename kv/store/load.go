@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -21,8 +20,7 @@ import (
 type loads struct {
 	tracker *affinity.Tracker
 	usage   usage
-	// comparing is true while compareSamples runs.
-	comparing atomic.Bool
+	groups  grouper
 
 	mu struct {
 		sync.Mutex
@@ -304,7 +302,7 @@ func (s *Store) reviewLoad() {
 		return
 	}
 	stores := s.stores()
-	s.reviewCompany(stores, busy)
+	s.loads.groups.reviewCompany(stores, busy)
 	pieces := s.loads.pieces()
 	var split []keys.RangeID
 	for i, h := range busy {
@@ -330,7 +328,8 @@ func (s *Store) reviewLoad() {
 var errRefused = errors.New("store: the target has received other leases or replicas")
 
 // offerMove asks the target of a move for balance to accept it.
-func (s *Store) offerMove(ctx context.Context, h *handle, m placement.Move) (err error) {
+func (g *grouper) offerMove(ctx context.Context, h *handle, m placement.Move) (err error) {
+	s := g.store
 	o := &Offer{Limit: m.Limit, Reason: m.String(), Gathers: m.Gathers}
 	if m.Gathers {
 		undo, ok := s.loads.tryGather()

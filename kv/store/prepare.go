@@ -16,29 +16,29 @@ import (
 func (s *Store) PrepareRange(ctx context.Context, key keys.Key, to keys.StoreID) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
-	for { // other changes of the range make an attempt fail
-		if err := s.tryPrepareRange(ctx, key, to); err == nil || kv.Sleep(ctx, 50*time.Millisecond) != nil {
-			return err
-		}
-	}
-}
-
-func (s *Store) tryPrepareRange(ctx context.Context, key keys.Key, to keys.StoreID) error {
-	for _, req := range []AdminRequest{{Verb: VerbCut, Key: key}, {Verb: VerbSend, Store: to}} {
+	ask := func(req AdminRequest) error {
 		d, err := s.DirectoryRow(ctx, key)
 		if d == nil {
 			return cmp.Or(err, errors.New("store: the key is not in the directory"))
 		}
 		req.Range = d.RangeID
-		if _, err := s.askLeader(ctx, d, &req); err != nil {
+		_, err = s.askLeader(ctx, d, &req)
+		return err
+	}
+	for { // other changes of the range make an attempt fail
+		err := ask(AdminRequest{Verb: VerbCut, Key: key})
+		if err == nil {
+			err = ask(AdminRequest{Verb: VerbSend, Store: to})
+		}
+		if err == nil || kv.Sleep(ctx, 50*time.Millisecond) != nil {
 			return err
 		}
 	}
-	return nil
 }
 
 // sendLease implements VerbSend.
-func (s *Store) sendLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
+func (g *grouper) sendLease(ctx context.Context, id keys.RangeID, to keys.StoreID) error {
+	s := g.store
 	h, err := s.leader(id)
 	if err != nil || to == 0 || to == s.id.Store {
 		return err
@@ -50,7 +50,7 @@ func (s *Store) sendLease(ctx context.Context, id keys.RangeID, to keys.StoreID)
 	if len(moves) == 0 || moves[0].To != to && moves[0].Kind != placement.Remove { // a new range may first shed surplus replicas
 		return nil
 	}
-	s.sendAfter(wish, []*handle{h})
+	g.sendAfter(wish, []*handle{h})
 	_ = s.poll(ctx, h, 5*time.Second, "the move", func() (bool, error) { return false, nil }) // ends when the lease has left
 	return nil
 }

@@ -77,6 +77,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, ErrNoIdentity
 	}
 	s := &Store{cfg: cfg, id: id, opened: cfg.Clock.Now(), merges: make(chan struct{}, 1)}
+	s.loads.groups.store = s
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.followed.Store(cfg.Policies())
 	s.loads.init(id.Store)
@@ -514,7 +515,7 @@ func (s *Store) pulse(ctx context.Context) {
 		case <-time.After(tick.Until(s.cfg.PulseInterval) + delay):
 		}
 		s.reviewLoad()
-		s.maybeCompareSamples()
+		s.loads.groups.maybeCompareSamples()
 		engine := s.cfg.Engine.Metrics()
 		s.cfg.Engine.FlushForReaders(engine)
 		s.gossip.refresh(s, engine)

@@ -20,18 +20,18 @@ func TestFinder(t *testing.T) {
 	registry, err := liveness.NewRegistry(liveness.Config{Self: 1, Clock: hlc.NewClock(hlc.WallSource, 0)})
 	require.NoError(t, err)
 	registry.Observe(&liveness.Gossip{Record: liveness.Record{Node: 2, Store: 2}})
-	held := func(key string) []txn.HeldLock {
-		return []txn.HeldLock{{LockedKey: kv.LockedKey{Key: keys.Key(key), Strength: kv.LockUpdate}}}
+	held := func(key string, gateway keys.NodeID) []txn.HeldLock {
+		return []txn.HeldLock{{Info: txn.Info{Gateway: gateway}, LockedKey: kv.LockedKey{Key: keys.Key(key), Strength: kv.LockUpdate}}}
 	}
 	calls := 0
 	send := func(ctx context.Context, _ keys.NodeID, _ string, payload []byte) ([]byte, error) {
 		calls++
-		return peer.Answer(ctx, payload, func(context.Context, []keys.Span) ([]txn.HeldLock, error) { return held("n"), nil })
+		return peer.Answer(ctx, payload, func(context.Context, []keys.Span) ([]txn.HeldLock, error) { return held("n", 2), nil })
 	}
 	var tasks []func(context.Context)
 	f := &Finder{
 		Peers: &peer.Set{Self: 1, Registry: registry, Send: send},
-		Local: func([]keys.Span) []txn.HeldLock { return held("b") },
+		Local: func([]keys.Span) []txn.HeldLock { return held("b", 1) },
 		Spawn: func(task func(context.Context)) { tasks = append(tasks, task) },
 	}
 

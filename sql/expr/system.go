@@ -23,12 +23,12 @@ import (
 //
 // A name may begin with TestSchema and a dot. Calls then need this prefix too.
 func SystemFunc[S any](signature string, body func(S, *EvalContext, *Call, []types.Datum) (types.Datum, error)) []*Function {
-	name, overloads := declare(signature, ScalarFunction)
+	overloads := declare(signature, ScalarFunction)
 	for _, f := range overloads {
 		f.FnN = func(ec *EvalContext, c *Call, args []types.Datum) (types.Datum, error) {
-			system, ok := ec.System.(S)
-			if !ok {
-				return types.Null, NotAvailable(name)
+			system, err := systemOf[S](ec, f)
+			if err != nil {
+				return types.Null, err
 			}
 			return body(system, ec, c, args)
 		}
@@ -38,18 +38,30 @@ func SystemFunc[S any](signature string, body func(S, *EvalContext, *Call, []typ
 
 // SystemSetFunc is like SystemFunc for a function that returns a set.
 func SystemSetFunc[S any](signature string, body func(S, *EvalContext, []types.Datum) ([]types.Row, error)) []*Function {
-	name, overloads := declare(signature, SetFunction)
+	overloads := declare(signature, SetFunction)
 	for _, f := range overloads {
 		f.Set = func(ec *EvalContext, _ *Call, args []types.Datum) (SetIter, error) {
-			system, ok := ec.System.(S)
-			if !ok {
-				return nil, NotAvailable(name)
+			system, err := systemOf[S](ec, f)
+			if err != nil {
+				return nil, err
 			}
 			rows, err := body(system, ec, args)
 			return &RowSet{Rows: rows}, err
 		}
 	}
 	return overloads
+}
+
+// systemOf returns the argument for the body of a system function. Plans do not show all calls, so it also enforces NeedsGateway.
+func systemOf[S any](ec *EvalContext, f *Function) (S, error) {
+	system, ok := ec.System.(S)
+	if !ok {
+		return system, NotAvailable(f.Name)
+	}
+	if session, ok := ec.System.(interface{ RequireGateway() error }); ok && f.Calls.Any(NeedsGateway) {
+		return system, session.RequireGateway()
+	}
+	return system, nil
 }
 
 // TestSchema is the prefix of the functions that only servers for tests have, as in spanlite.advance_clock. It is not in the catalog.
@@ -65,14 +77,15 @@ var (
 	parameterSyntax = regexp.MustCompile(`^(variadic )?(?:(\w+) )?(\w+)(?: = (.+))?$`)
 )
 
-// declare returns the name and the overloads of a signature, without an implementation.
-func declare(signature string, kind FunctionKind) (name string, overloads []*Function) {
+// declare returns the overloads of a signature, without an implementation.
+func declare(signature string, kind FunctionKind) (overloads []*Function) {
 	m := signatureSyntax.FindStringSubmatch(signature)
 	if m == nil || (m[4] != "") != (kind == SetFunction) {
 		panic("expr: bad signature: " + signature)
 	}
 	name, lists, options, result, columns := m[1], m[2], m[3], m[5], m[6]
 	common := Function{Name: name, Kind: kind, AsksSession: true, Volatility: Stable, NotStrict: strings.Contains(options, "nullable")}
+	common.Calls = NeedsGateway
 	switch {
 	case strings.Contains(options, "volatile"):
 		common.Volatility = Volatile
@@ -91,7 +104,7 @@ func declare(signature string, kind FunctionKind) (name string, overloads []*Fun
 		}
 		overloads = append(overloads, &f)
 	}
-	return name, overloads
+	return overloads
 }
 
 // declareColumns sets the OUT parameters. As in PostgreSQL, the result is a record only if there are several.

@@ -52,6 +52,8 @@ const (
 	CallsSession
 	// AsksSession is wider. It says that the evaluation, or the text of the value, may need the session's catalog or transaction.
 	AsksSession
+	// NeedsGateway marks a function that needs the very session or node of the client.
+	NeedsGateway
 
 	// MayFail says that some inputs cause an error. Limits on the size of values do not count.
 	MayFail

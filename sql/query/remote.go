@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/sequence"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -21,9 +22,9 @@ func (pl *Planner) IsReproducible(c *Plan) bool {
 // Serial identifies c among the plans of its node.
 func (c *Plan) Serial() uint64 { return c.serial }
 
-// ReadsVirtual reports whether a plan reads a system view.
-func ReadsVirtual(p *plan.Physical) bool {
-	return slices.ContainsFunc(p.Relations, func(r catalog.Relation) bool {
+// NeedsGateway reports whether a plan reads a system view, or calls a function that needs the session of the client.
+func NeedsGateway(p *plan.Physical) bool {
+	return p.Traits.Any(expr.NeedsGateway) || slices.ContainsFunc(p.Relations, func(r catalog.Relation) bool {
 		_, virtual := r.(*catalog.Virtual)
 		return virtual
 	})

@@ -79,7 +79,7 @@ func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error 
 
 // ExecContext implements routine.Planner.
 func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *memory.Account) *exec.Context {
-	if h.state.Args.Agent && (ReadsVirtual(p.Physical()) || p.(*Plan).private) {
+	if h.state.Args.Agent && (NeedsGateway(p.Physical()) || p.(*Plan).private) {
 		_ = h.state.RequireGateway()
 	}
 	return h.Observed(h.nestedContext(ec, params, mem), p.(*Plan), "")

@@ -57,7 +57,7 @@ func footprintOf(c *query.Plan) *footprint {
 		return f
 	}
 	p := c.Plan
-	f := &footprint{movable: !c.Call && !p.Ruled && p.Failure == nil && p.AsOf == nil && !query.ReadsVirtual(p) && portable(c.Params)}
+	f := &footprint{movable: !c.Call && !p.Ruled && p.Failure == nil && p.AsOf == nil && !query.NeedsGateway(p) && portable(c.Params)}
 	for _, column := range c.Columns {
 		f.result = append(f.result, column.Type)
 	}

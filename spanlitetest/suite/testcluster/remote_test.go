@@ -213,7 +213,7 @@ func TestNumbersUnderLocks(t *testing.T) {
 			_, err := other.Exec(t.Context(), update)
 			done <- err
 		})
-		exec(t, s, update+", pg_sleep(2), pg_notify('c', '')")
+		exec(t, s, update+", pg_sleep(2), set_config('app.declines', 'late', false)")
 		require.NoError(t, <-done)
 	})
 }
