@@ -177,7 +177,12 @@ func (*Extension) DescKind() Kind { return KindExtension }
 
 // LookupExtension returns the extension with the name in the current database, or nil if there is none.
 func (c *Collection) LookupExtension(ctx context.Context, name string) (*Extension, error) {
-	return lookupAs[*Extension](ctx, c, nameKey{c.Path.Database, ClassExtension, name})
+	k := nameKey{c.Path.Database, ClassExtension, name}
+	// The planner asks for each extension that has an operator such as +. So it must not read the key space (see schemaInPath).
+	if readsOf(c) != nil && c.known(k) == nil {
+		return nil, nil
+	}
+	return lookupAs[*Extension](ctx, c, k)
 }
 
 // HasAlteredFunctions reports whether a statement may have changed a function of an extension in the database.
