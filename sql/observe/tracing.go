@@ -24,6 +24,8 @@ type StatementSpan interface {
 	kv.TraceSpan
 	// Describe sets the name and the attributes of the span.
 	Describe(TracedStatement)
+	// Parent names the span for its children on other nodes.
+	Parent() kv.TraceParent
 }
 
 // TracedStatement describes a statement that has ended.

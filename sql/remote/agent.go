@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
@@ -28,7 +29,7 @@ import (
 // agent runs one request at a time.
 type agent struct {
 	Session
-	network Network
+	cfg *Config
 	login
 	// pid is that of the last request.
 	pid uint32
@@ -58,7 +59,7 @@ func (n *Node) newAgent(snapshot *catalog.Snapshot, l login) *agent {
 	if role == nil || database == nil {
 		return nil
 	}
-	a := &agent{network: n.cfg.Network, login: l}
+	a := &agent{cfg: &n.cfg, login: l}
 	a.interrupt = func() {
 		if a.State != nil {
 			a.State.Ctx.Cancel(errDeclined)
@@ -88,7 +89,7 @@ func (a *agent) serve(ctx context.Context, req *request, dst []byte) (_ []byte, 
 	s.BeginUntimed() // the gateway has the timeouts
 	stop := context.AfterFunc(ctx, a.interrupt)
 	t := a.begin()
-	err := guard.Run(a.run)
+	err := guard.Run(a.runTraced)
 	panicked := guard.Log(s.Node.Logger, err, "a statement of another node, which runs it itself")
 	if err != nil {
 		a.fail(t, err)
@@ -148,6 +149,22 @@ func (a *agent) fail(t *txn.Txn, err error) {
 	txn.Abandon(ctx, t)
 }
 
+// runTraced calls run, within a trace span if the client traces the statement.
+func (a *agent) runTraced() (err error) {
+	if parent, ok := kv.ParseTraceParent(a.req.trace); ok && a.cfg.Tracer != nil {
+		s := a.State
+		if span := a.cfg.Tracer.Statement(parent, s.Args.User); span != nil {
+			s.Ctx.SetSpan(span)
+			defer func() {
+				s.Ctx.SetSpan(nil)
+				span.Describe(observe.TracedStatement{Operation: "agent", Database: s.Args.Database, PID: a.pid})
+				span.End(err)
+			}()
+		}
+	}
+	return a.run()
+}
+
 // run runs the request, and fills the answer.
 func (a *agent) run() error {
 	s, t := a.State, a.State.Txn.KV
@@ -187,7 +204,7 @@ func (a *agent) run() error {
 
 // isAtData reports whether this node would choose itself for a plan.
 func (a *agent) isAtData(f *footprint) bool {
-	p := placer{Network: a.network, self: a.State.Node.ID}
+	p := placer{Network: a.cfg.Network, self: a.State.Node.ID}
 	if !p.gains(totalBytes(f.accesses), 0) {
 		s, _ := p.siteOf(f.accesses...)
 		return s.node == p.self

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -15,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
@@ -210,6 +212,10 @@ func (g *Gateway) describeStatement(req *request, st *Statement, snapshot *catal
 	}
 	if len(st.Params) != len(st.Chosen.Params) || run.RowSize(st.Params)+int64(len(req.settings)+len(req.text)) > payloadBytesMax {
 		return false
+	}
+	if span, ok := kv.CurrentTraceSpan(s.Ctx).(observe.StatementSpan); ok {
+		parent := span.Parent()
+		req.trace = fmt.Sprintf("00-%x-%x-01", parent.Trace, parent.Span)
 	}
 	for i, t := range st.Declared {
 		if t != nil {

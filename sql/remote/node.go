@@ -35,6 +35,8 @@ type Config struct {
 	Network
 	Shared  *session.Node
 	Metrics *observe.Metrics
+	// Tracer may be nil.
+	Tracer observe.Tracer
 	// NewAgent logs in an agent. State.Close ends it.
 	NewAgent func(context.Context, session.Args) (Session, error)
 }

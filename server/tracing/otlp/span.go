@@ -104,6 +104,12 @@ func (s *span) Step(name string) kv.TraceSpan {
 	return nil
 }
 
+// Parent implements observe.StatementSpan.
+func (s *span) Parent() kv.TraceParent {
+	c := s.otel.SpanContext()
+	return kv.TraceParent{Trace: c.TraceID(), Span: c.SpanID(), Sampled: true}
+}
+
 // End implements kv.TraceSpan.
 func (s *span) End(err error) {
 	if err != nil {

@@ -95,7 +95,8 @@ func checkTraces(t *testing.T, c *cluster, collector *traceCollector) {
 	remote, local := dial(t, c.nodes[leaseholder.i%3]), dial(t, leaseholder)
 	ctx := t.Context()
 
-	runAll(t, remote, "UPDATE account SET note = 'secret' WHERE id = 1"+traceComment(1))
+	const update = "UPDATE account SET note = 'secret' WHERE id = 1"
+	runAll(t, remote, "SELECT count(*) FROM account", update+traceComment(9), "SET spanlite.remote_execution = off", update+traceComment(1))
 	_, err := local.Exec(ctx, "UPDATE account SET note = $1 WHERE id > 1"+traceComment(2), "secret")
 	require.NoError(t, err)
 	runAll(t, local, "BEGIN", "DELETE FROM account WHERE id = 2"+traceComment(3))
@@ -118,6 +119,7 @@ func checkTraces(t *testing.T, c *cluster, collector *traceCollector) {
 		6: {"CREATE ROLE"},
 		7: {"SELECT"},
 		8: {"BATCH"},
+		9: {"UPDATE >> agent > range Get", "UPDATE >> agent > range Put, EndTxn > replicate"},
 	} {
 		c.eventually(20*time.Second, fmt.Sprint("trace ", n), func() error {
 			paths, text := collector.paths(n)
