@@ -23,10 +23,10 @@ import (
 //
 // A name may begin with TestSchema and a dot. Calls then need this prefix too.
 func SystemFunc[S any](signature string, body func(S, *EvalContext, *Call, []types.Datum) (types.Datum, error)) []*Function {
-	overloads := declare(signature, ScalarFunction)
+	name, overloads := declare(signature, ScalarFunction)
 	for _, f := range overloads {
 		f.FnN = func(ec *EvalContext, c *Call, args []types.Datum) (types.Datum, error) {
-			system, err := systemOf[S](ec, f)
+			system, err := systemOf[S](ec, name, f)
 			if err != nil {
 				return types.Null, err
 			}
@@ -38,10 +38,10 @@ func SystemFunc[S any](signature string, body func(S, *EvalContext, *Call, []typ
 
 // SystemSetFunc is like SystemFunc for a function that returns a set.
 func SystemSetFunc[S any](signature string, body func(S, *EvalContext, []types.Datum) ([]types.Row, error)) []*Function {
-	overloads := declare(signature, SetFunction)
+	name, overloads := declare(signature, SetFunction)
 	for _, f := range overloads {
 		f.Set = func(ec *EvalContext, _ *Call, args []types.Datum) (SetIter, error) {
-			system, err := systemOf[S](ec, f)
+			system, err := systemOf[S](ec, name, f)
 			if err != nil {
 				return nil, err
 			}
@@ -53,10 +53,10 @@ func SystemSetFunc[S any](signature string, body func(S, *EvalContext, []types.D
 }
 
 // systemOf returns the argument for the body of a system function. Plans do not show all calls, so it also enforces NeedsGateway.
-func systemOf[S any](ec *EvalContext, f *Function) (S, error) {
+func systemOf[S any](ec *EvalContext, name string, f *Function) (S, error) {
 	system, ok := ec.System.(S)
 	if !ok {
-		return system, NotAvailable(f.Name)
+		return system, NotAvailable(name)
 	}
 	if session, ok := ec.System.(interface{ RequireGateway() error }); ok && f.Calls.Any(NeedsGateway) {
 		return system, session.RequireGateway()
@@ -77,8 +77,8 @@ var (
 	parameterSyntax = regexp.MustCompile(`^(variadic )?(?:(\w+) )?(\w+)(?: = (.+))?$`)
 )
 
-// declare returns the overloads of a signature, without an implementation.
-func declare(signature string, kind FunctionKind) (overloads []*Function) {
+// declare returns the name and the overloads of a signature, without an implementation.
+func declare(signature string, kind FunctionKind) (name string, overloads []*Function) {
 	m := signatureSyntax.FindStringSubmatch(signature)
 	if m == nil || (m[4] != "") != (kind == SetFunction) {
 		panic("expr: bad signature: " + signature)
@@ -104,7 +104,7 @@ func declare(signature string, kind FunctionKind) (overloads []*Function) {
 		}
 		overloads = append(overloads, &f)
 	}
-	return overloads
+	return name, overloads
 }
 
 // declareColumns sets the OUT parameters. As in PostgreSQL, the result is a record only if there are several.
