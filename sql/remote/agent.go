@@ -134,8 +134,11 @@ func (a *agent) fail(t *txn.Txn, err error) {
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
 	lock, waited := errors.AsType[*kv.LockNotAvailableError](err)
+	_, left := errors.AsType[*kv.LeftPartitionError](err)
 	switch {
 	case r.status == unknown:
+	case left:
+		r.status = leftPartition
 	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups):
 		r.status = unsuitable
 	case deadlock || aborted || waited && lock.TimedOut:

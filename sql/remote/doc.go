@@ -24,7 +24,8 @@
 //
 // Only the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
 // statement itself, as it does if the answer is lost. The exceptions are aborts, deadlocks and lock timeouts: the client must
-// not wait twice. An agent that declines gives its numbers back to their sequences, unless others have drawn since.
+// not wait twice. A row that leaves its partition during a wait also fails the statement, as in PostgreSQL.
+// An agent that declines gives its numbers back to their sequences, unless others have drawn since.
 //
 // An agent declines after an error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's
 // session (session.State.RequireGateway). In the last case and for large answers, the session keeps the next executions for itself.

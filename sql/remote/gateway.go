@@ -302,6 +302,9 @@ func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
 		}
 		r.txn.Discard(s.Ctx, s.Txn.KV, unknownLocks)
 	}
+	if r.status == leftPartition {
+		return &kv.LeftPartitionError{}
+	}
 	if r.failure != nil {
 		return cmp.Or(kv.Codec{}.ReadError(r.failure))
 	}

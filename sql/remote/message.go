@@ -128,6 +128,8 @@ const (
 	unsuitable
 	finished
 	committed
+	// leftPartition means that the statement has failed with a kv.LeftPartitionError. Another attempt would not see the row move.
+	leftPartition
 )
 
 // reply is the answer to a request.
