@@ -234,7 +234,8 @@ func TestBulkYields(t *testing.T) {
 func TestRowsAreLoggedOnce(t *testing.T) {
 	const rows, rowBytes = 2000, 1000
 	for _, intentsMax := range []int{10, 2 * rows} {
-		ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 200 * rowBytes, IntentsMax: intentsMax})
+		// A heartbeat during the commit would log the record again, with the keys of all intents.
+		ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 200 * rowBytes, IntentsMax: intentsMax, HeartbeatInterval: time.Hour})
 		tx := c.db.Begin(committed)
 		for n := range rows {
 			require.NoError(t, tx.Put(ctx, fmt.Appendf(keys.TablePrefix(nil, keys.FirstUserTable), "%012d", n), make([]byte, rowBytes)))

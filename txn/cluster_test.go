@@ -6,6 +6,7 @@ package txn_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -131,7 +132,7 @@ func startCluster(t testing.TB, cfg txn.Config, together bool, bounds ...string)
 	graph := locktable.NewGraph(locktable.GraphConfig{Node: 1, MaxLocks: testMaxLocks, SpanAfter: 1})
 	c.graph = graph
 	c.dist = dist.New(dist.Config{Clock: c.clock, LocalStore: 1, Local: localStore{c}, MaxWait: time.Second, Together: together})
-	cfg.Sender, cfg.Clock, cfg.Node, cfg.HeartbeatInterval = c.dist, c.clock, 1, 50*time.Millisecond
+	cfg.Sender, cfg.Clock, cfg.Node, cfg.HeartbeatInterval = c.dist, c.clock, 1, cmp.Or(cfg.HeartbeatInterval, 50*time.Millisecond)
 	c.db = txn.NewDB(cfg)
 	t.Cleanup(func() {
 		c.fault.Store(nil)
