@@ -38,6 +38,7 @@ const (
 	errExtension
 	errStaleCommit
 	errDiskFull
+	errLeftPartition
 )
 
 // maxErrorDepth limits how many causes may be nested in an encoded error.
@@ -89,6 +90,9 @@ func (c Codec) appendError(dst []byte, err error, depth int) []byte {
 	}
 	if _, ok := errors.AsType[*CrossRangeError](err); ok {
 		return append(dst, errCrossRange)
+	}
+	if _, ok := errors.AsType[*LeftPartitionError](err); ok {
+		return append(dst, errLeftPartition)
 	}
 	if e, ok := errors.AsType[*IntentError](err); ok {
 		return appendConflicts(append(dst, errIntent), e.Intents)
@@ -189,6 +193,8 @@ func (c Codec) readError(r *WireReader, depth int) error {
 		return &RangeNotFoundError{RangeID: keys.RangeID(r.U64()), Store: keys.StoreID(r.U32())}
 	case errCrossRange:
 		return &CrossRangeError{}
+	case errLeftPartition:
+		return &LeftPartitionError{}
 	case errIntent:
 		e := &IntentError{Intents: r.conflicts()}
 		if len(e.Intents) == 0 {

@@ -153,7 +153,7 @@ func TestErrorRoundTrip(t *testing.T) {
 		&NotLeaseholderError{RangeID: 1},
 		&RangeMismatchError{RangeID: 2, Descs: []*RangeDescriptor{sampleDesc(), sampleDesc()}},
 		&RangeNotFoundError{RangeID: 3, Store: 4},
-		&CrossRangeError{},
+		&CrossRangeError{}, &LeftPartitionError{},
 		&IntentError{Intents: []Conflict{conflict, conflict}},
 		&RetryError{Reason: RetryLockLost, RetryTS: 5, Conflict: conflict},
 		&RefreshFailedError{Conflict: conflict},

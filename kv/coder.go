@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -87,5 +88,16 @@ func (c *Coder) TxnMeta(m *TxnMeta) {
 		c.r.txnMeta(m)
 	} else {
 		c.Buf = m.Encode(c.Buf)
+	}
+}
+
+// TraceParent codes a span that is sampled, or the zero value.
+func (c *Coder) TraceParent(p *TraceParent) {
+	switch c.Bools(&p.Sampled); {
+	case !p.Sampled:
+	case !c.decodes:
+		c.Buf = appendBytes(c.Buf, append(p.Trace[:], p.Span[:]...))
+	default:
+		*p = *cmp.Or(c.r.traceParent(), p)
 	}
 }

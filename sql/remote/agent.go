@@ -137,11 +137,9 @@ func (a *agent) fail(t *txn.Txn, err error) {
 	_, left := errors.AsType[*kv.LeftPartitionError](err)
 	switch {
 	case r.status == unknown:
-	case left:
-		r.status = leftPartition
 	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups):
 		r.status = unsuitable
-	case deadlock || aborted || waited && lock.TimedOut:
+	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
@@ -154,9 +152,9 @@ func (a *agent) fail(t *txn.Txn, err error) {
 
 // runTraced calls run, within a trace span if the client traces the statement.
 func (a *agent) runTraced() (err error) {
-	if parent, ok := kv.ParseTraceParent(a.req.trace); ok && a.cfg.Tracer != nil {
+	if a.req.trace.Sampled && a.cfg.Tracer != nil {
 		s := a.State
-		if span := a.cfg.Tracer.Statement(parent, s.Args.User); span != nil {
+		if span := a.cfg.Tracer.Statement(a.req.trace, s.Args.User); span != nil {
 			s.Ctx.SetSpan(span)
 			defer func() {
 				s.Ctx.SetSpan(nil)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -214,8 +213,7 @@ func (g *Gateway) describeStatement(req *request, st *Statement, snapshot *catal
 		return false
 	}
 	if span, ok := kv.CurrentTraceSpan(s.Ctx).(observe.StatementSpan); ok {
-		parent := span.Parent()
-		req.trace = fmt.Sprintf("00-%x-%x-01", parent.Trace, parent.Span)
+		req.trace = span.Parent()
 	}
 	for i, t := range st.Declared {
 		if t != nil {
@@ -301,9 +299,6 @@ func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
 			unknownLocks = append(unknownLocks, p.Tables[i].Span())
 		}
 		r.txn.Discard(s.Ctx, s.Txn.KV, unknownLocks)
-	}
-	if r.status == leftPartition {
-		return &kv.LeftPartitionError{}
 	}
 	if r.failure != nil {
 		return cmp.Or(kv.Codec{}.ReadError(r.failure))

@@ -34,8 +34,8 @@ type request struct {
 	settings    []byte
 	modes       modes
 	clock       clock
-	// trace is the span of a traced statement as a W3C traceparent, or empty.
-	trace string
+	// trace is the span of a traced statement, or zero.
+	trace kv.TraceParent
 
 	text     string
 	declared []declaredType
@@ -98,7 +98,7 @@ func (r *request) code(c *kv.Coder) {
 	c.String(&r.modes.isolation)
 	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze)
 	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.now, &r.clock.uuid)
-	c.String(&r.trace)
+	c.TraceParent(&r.trace)
 	c.String(&r.text)
 	for i := range kv.CodeList(c, &r.declared) {
 		kv.CodeInts(c, &r.declared[i].oid)
@@ -128,8 +128,6 @@ const (
 	unsuitable
 	finished
 	committed
-	// leftPartition means that the statement has failed with a kv.LeftPartitionError. Another attempt would not see the row move.
-	leftPartition
 )
 
 // reply is the answer to a request.

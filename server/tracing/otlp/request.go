@@ -61,8 +61,7 @@ func (tt *tracedTransport) Send(ctx context.Context, node keys.NodeID, b *kv.Bat
 	}
 	s.describeRequest("send", b)
 	s.otel.SetAttributes(attribute.String("spanlite.to", node.String()))
-	c := s.otel.SpanContext()
-	b.TraceParent = &kv.TraceParent{Trace: c.TraceID(), Span: c.SpanID(), Sampled: true}
+	b.TraceParent = new(s.Parent())
 	err := tt.Transport.Send(ctx, node, b)
 	b.TraceParent = nil
 	s.End(err)
