@@ -75,6 +75,7 @@ var endPoints = map[string]audience{
 	"call backup.status":        administrators,
 	"call catalog.decided":      administrators,
 	"call catalog.drained":      administrators,
+	"call catalog.takeup":       administrators,
 	"call catalog.writers":      administrators,
 	"call catalog.fence":        administrators,
 	"call catalog.fence.stands": administrators,

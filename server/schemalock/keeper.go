@@ -119,9 +119,15 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID) error 
 	if err := src.Refresh(ctx); err != nil {
 		return err
 	}
+	m.release(id)
+	return nil
+}
+
+// release releases a schema lock of another node. The catalog snapshot must have the changes of its transaction.
+func (m *Manager) release(id lockID) {
 	k := m.locks.drop(id)
 	if k == nil {
-		return nil
+		return
 	}
 	k.cancel()
 	k.mu.Lock()
@@ -129,7 +135,20 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID) error 
 	if k.lock != nil {
 		k.lock.Unlock()
 	}
-	return nil
+}
+
+// handleTakeUp reads the new catalog, and then releases all schema locks of the transaction that has changed it.
+func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockReply, error) {
+	if !m.serving.Load() {
+		return lockReply{Starting: true}, nil
+	}
+	if err := m.catalog.RefreshWith(ctx, req.Rows); err != nil {
+		return lockReply{}, err
+	}
+	for _, id := range m.locks.keptFor(req.Txn) {
+		m.release(id)
+	}
+	return lockReply{Drained: true}, nil
 }
 
 func (m *Manager) handleUnlock(ctx context.Context, id lockID) (peer.None, error) {

@@ -91,6 +91,7 @@ const (
 	callStands  = "catalog.fence.stands"
 	callDecided = "catalog.decided"
 	callDrained = "catalog.drained"
+	callTakeUp  = "catalog.takeup"
 	callWriters = "catalog.writers"
 )
 
@@ -104,6 +105,7 @@ var handlers = map[string]handler{
 	callStands:  answer(func(m *Manager, _ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil }),
 	callDecided: answer((*Manager).handleDecided),
 	callDrained: answer((*Manager).handleDrained),
+	callTakeUp:  answer((*Manager).handleTakeUp),
 	callWriters: answer((*Manager).handleWriters),
 }
 

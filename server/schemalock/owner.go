@@ -138,10 +138,21 @@ func (m *Manager) Drain(ctx context.Context, users catalog.Users, w catalog.Wait
 	return err
 }
 
-// TakeUp implements change.Peers. It makes the calls of Drain, because each node reads the new catalog before it answers them. No
-// table has the ID 0, so the nodes do not wait for transactions.
-func (m *Manager) TakeUp(ctx context.Context) error {
-	return m.Drain(ctx, catalog.Users{}, catalog.Waiter{})
+// takeUpRequest is the request of callTakeUp.
+type takeUpRequest struct {
+	Txn  kv.TxnID                   `json:"txn"`
+	Rows map[catalog.ID]catalog.Row `json:"rows,omitempty"`
+}
+
+// TakeUp implements change.Peers.
+func (m *Manager) TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row) error {
+	_, err := m.atAllUsers(ctx, change.SchemaLockRequest{}, func(ctx context.Context, to keys.NodeID) error {
+		return m.drainedAt(ctx, to, 0, callTakeUp, takeUpRequest{committed, rows}, func() bool { return false })
+	})
+	if err == nil {
+		m.locks.disown(committed)
+	}
+	return err
 }
 
 // drainedAt repeats a call to a node until the node answers that the users of the table have ended, or until the node can no longer
@@ -198,6 +209,9 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, table catalog.I
 // liftEverywhere releases a schema lock of this node on the nodes that have it, including those that have started later. A node
 // that cannot be reached asks later and learns that the lock was released.
 func (m *Manager) liftEverywhere(ctx context.Context, id lockID, targets []keys.NodeID) {
+	if !m.locks.owns(id) {
+		return // TakeUp has released it
+	}
 	defer m.locks.forget(id)
 	var wg sync.WaitGroup
 	for _, to := range m.cfg.AddLive(slices.Clone(targets)) {

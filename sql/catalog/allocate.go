@@ -52,21 +52,29 @@ func (c *Collection) NewID(ctx context.Context) (ID, error) {
 		b.next = b.end // later objects get higher IDs
 		return c.Path.Session.IDs.take(ctx, c)
 	}
-	if b.next == b.end {
-		n := 1
-		if b.used >= exactIDs {
-			n = b.used / 8
-		}
-		n = max(n, b.expected-b.used)
-		first, err := c.AllocateIDs(ctx, n)
-		if err != nil {
-			return 0, err
-		}
-		b.next, b.end = first, first+ID(n)
+	if err := b.fill(ctx, c); err != nil {
+		return 0, err
 	}
 	b.next++
 	b.used++
 	return b.next - 1, nil
+}
+
+// fill allocates a new block if b is empty.
+func (b *idBlock) fill(ctx context.Context, c *Collection) error {
+	if b.next != b.end {
+		return nil
+	}
+	n := 1
+	if b.used >= exactIDs {
+		n = b.used / 8
+	}
+	n = max(n, b.expected-b.used)
+	first, err := c.AllocateIDs(ctx, n)
+	if err == nil {
+		b.next, b.end = first, first+ID(n)
+	}
+	return err
 }
 
 // AllocateIDs returns the first of n unused consecutive IDs. If the transaction rolls back, they remain unused in this lap.

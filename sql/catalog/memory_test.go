@@ -110,7 +110,7 @@ func (m *memSource) Generation() uint64      { return m.generation }
 func (m *memSource) Virtual() VirtualSchemas { return noVirtual{} }
 
 func (m *memSource) Refresh(ctx context.Context) error {
-	now, gone, err := UpdateSnapshot(ctx, m.s.begin(), m.snapshot)
+	now, gone, err := UpdateSnapshot(ctx, m.s.begin(), m.snapshot, nil)
 	if err == nil {
 		m.take(now, gone)
 	}

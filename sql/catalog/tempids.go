@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -48,6 +49,18 @@ func (t Temps) ExpectIDs(n int) {
 	if b := &t.c.ids; !b.temporary {
 		b.expected = max(b.expected, b.used+n)
 	}
+}
+
+// ExpectIDsDuring is like ExpectIDs for a new relation, whose name claim locks. If the name seems free, the request for the IDs shares
+// this round trip. claim must not change the catalog.
+func (t Temps) ExpectIDsDuring(ctx context.Context, n int, schema ID, name string, claim func()) {
+	if c := t.c; !c.ids.temporary && c.known(nameKey{schema, classRelation, name}) == nil {
+		t.ExpectIDs(n)
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		wg.Go(func() { _ = c.ids.fill(ctx, c) }) // NewID tries again
+	}
+	claim()
 }
 
 func (b *TempIDs) take(ctx context.Context, c *Collection) (ID, error) {

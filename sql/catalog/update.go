@@ -45,19 +45,24 @@ func loadDatabase(ctx context.Context, txn Txn, present *Snapshot, database ID) 
 		return nil, err
 	}
 	e := NewSnapshot().Edit()
-	if err := e.read(ctx, txn, ids); err != nil {
+	if err := e.read(ctx, txn, ids, nil); err != nil {
 		return nil, err
 	}
 	return e.Finish(txn.ReadTimestamp()), nil
 }
 
-// read adds the stored descriptors with some IDs. It reads them in one round, because the catalog may be far away.
-func (e *SnapshotEdit) read(ctx context.Context, txn Txn, ids []ID) error {
-	rows := make([][]byte, len(ids))
-	for i, id := range ids {
-		rows[i] = DescriptorKey(id)
-	}
+// read adds the stored descriptors with some IDs. It reads those that known lacks in one round, because the catalog may be far away.
+func (e *SnapshotEdit) read(ctx context.Context, txn Txn, all []ID, known map[ID][]byte) error {
+	var ids []ID
+	var rows [][]byte
 	var unreadable []*Unreadable
+	for _, id := range all {
+		if value := known[id]; value != nil {
+			unreadable = e.putRow(id, value, unreadable)
+		} else {
+			ids, rows = append(ids, id), append(rows, DescriptorKey(id))
+		}
+	}
 	err := txn.GetMany(ctx, rows, func(i int, value []byte) error {
 		if value == nil {
 			return fmt.Errorf("catalog: descriptor %d has a version but no row", ids[i])
@@ -81,10 +86,40 @@ func (e *SnapshotEdit) putRow(id ID, row []byte, unreadable []*Unreadable) []*Un
 	return unreadable
 }
 
+// Row is an encoded descriptor that has been committed.
+type Row struct {
+	Version uint32
+	Value   []byte
+}
+
+// rowsBytesMax limits the result of RowsOf.
+const rowsBytesMax = 256 << 10
+
+// RowsOf returns the rows that committed changes have written, or some of them if they are large.
+func RowsOf(changes []Change) map[ID]Row {
+	rows, size := map[ID]Row{}, 0
+	for _, ch := range changes {
+		if ch.Desc == nil || ch.Private {
+			continue
+		}
+		value := EncodeDescriptor(ch.Desc)
+		if size += len(value); size > rowsBytesMax {
+			break
+		}
+		rows[ch.ID] = Row{ch.Desc.Head().Version, value}
+	}
+	return rows
+}
+
 // UpdateSnapshot returns s with all changes that were committed up to the transaction's read timestamp, and the table versions
-// that these changes have superseded.
-func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, superseded []*Table, err error) {
-	changed, dropped, err := changesSince(ctx, txn, s)
+// that these changes have superseded. It need not read the rows in known, if they have the stored versions. known may be nil.
+func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot, known map[ID]Row) (now *Snapshot, superseded []*Table, err error) {
+	current := map[ID][]byte{}
+	changed, dropped, err := changesSince(ctx, txn, s, func(id ID, version uint32) {
+		if delete(current, id); known[id].Version == version {
+			current[id] = known[id].Value
+		}
+	})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -111,7 +146,7 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 			superseded = append(superseded, t)
 		}
 	}
-	if err := e.read(ctx, txn, changed); err != nil {
+	if err := e.read(ctx, txn, changed, current); err != nil {
 		return nil, nil, err
 	}
 	e.s.logRead = txn.ReadTimestamp()
@@ -119,16 +154,18 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot) (now *Snapshot, s
 	return now, append(superseded, e.replacedUsers(s)...), nil
 }
 
-// changesSince returns the descriptors that are missing or outdated in s, and those that s should not have, in the order of IDs.
+// changesSince returns the descriptors that are missing or outdated in s, and those that s should not have, in the order of IDs. It passes the
+// stored versions of the former to found.
 //
 // The history of the version rows is the log of the catalog. The leaseholder finds its end by the timestamps of the engine's blocks,
 // so the cost depends on recent changes. Only a snapshot that is older than the history is compared with all rows.
 // A prepared transaction can commit below s.logRead. Its writes are then repeated above it (participant.Config.Unordered).
-func changesSince(ctx context.Context, txn Txn, s *Snapshot) (changed, dropped []ID, err error) {
+func changesSince(ctx context.Context, txn Txn, s *Snapshot, found func(ID, uint32)) (changed, dropped []ID, err error) {
 	compare := func(key, value []byte) (ID, error) {
 		id, version, err := decodeVersion(key, value)
 		if d := s.ByID(id); err == nil && (d == nil || d.Head().Version != version) {
 			changed = append(changed, id)
+			found(id, version)
 		}
 		return id, err
 	}

@@ -35,6 +35,18 @@
 // Changes of comments and privileges need only the lock on the descriptor. A statement that makes an object depend on
 // another one locks the descriptor of that one in shared mode (change/concurrent.go).
 //
+// # Round trips
+//
+// TestRoundTrips counts them from a node without leases. Each change ends with four: two for the commit, one to call the other nodes,
+// and one in which these read the versions. The call brings the new descriptors, and releases the schema locks.
+//
+// CREATE TABLE first locks its schema, then its name while it takes its IDs, and then the name of each index. ADD COLUMN first needs six:
+//
+//   - Steps 1 to 3 above need one each.
+//   - After step 2, it refreshes the catalog. An earlier holder of the lock may have created a dependent object.
+//   - After step 3, it reads the prepared transactions. A user may have ended by PREPARE TRANSACTION.
+//   - It reads the descriptor last. An earlier read would make a second attempt fail after another change.
+//
 // # Writing data
 //
 // Some statements write a new index, or rewrite a table because of a new primary key, a changed column type or a volatile

@@ -96,9 +96,9 @@ var roundTripCases = []struct {
 	{"a query, and then a new query text", "BEGIN; SELECT * FROM product WHERE id = #; SELECT v AS v# FROM account WHERE id = 1; COMMIT", 2, 2},
 	{"nextval", "SELECT nextval('single')", 1, 0},
 	{"nextval with CACHE", "SELECT nextval('cached')", 0, 0},
-	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 9, 4},
-	{"CREATE TABLE with constraints", "CREATE TABLE wide# (id int PRIMARY KEY, a int NOT NULL DEFAULT 1, b int NOT NULL CHECK (b > a))", 9, 4},
-	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 12, 5},
+	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 7, 4},
+	{"CREATE TABLE with constraints", "CREATE TABLE wide# (id int PRIMARY KEY, a int NOT NULL DEFAULT 1, b int NOT NULL CHECK (b > a))", 7, 4},
+	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 10, 5},
 	{"a temporary table with one row", "CREATE TEMPORARY TABLE temp# AS SELECT 1", 0, 0},
 }
 

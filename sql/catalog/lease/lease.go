@@ -247,12 +247,15 @@ func (s *Source) Node() keys.NodeID { return s.cfg.Node }
 func (s *Source) Virtual() catalog.VirtualSchemas { return s.cfg.Virtual }
 
 // Refresh implements catalog.Source.
-func (s *Source) Refresh(ctx context.Context) error {
+func (s *Source) Refresh(ctx context.Context) error { return s.RefreshWith(ctx, nil) }
+
+// RefreshWith is like Refresh. It saves a round trip if known has all new descriptors.
+func (s *Source) RefreshWith(ctx context.Context, known map[catalog.ID]catalog.Row) error {
 	if err := s.take(ctx); err != nil {
 		return err
 	}
 	defer s.release()
-	return s.refreshLocked(ctx)
+	return s.refreshLocked(ctx, known)
 }
 
 // take acquires turn.
@@ -268,14 +271,14 @@ func (s *Source) take(ctx context.Context) error {
 func (s *Source) release() { <-s.turn }
 
 // refreshLocked updates the snapshot. The caller holds turn.
-func (s *Source) refreshLocked(ctx context.Context) error {
+func (s *Source) refreshLocked(ctx context.Context, known map[catalog.ID]catalog.Row) error {
 	if !s.cfg.Alone() {
 		s.EndSole() // the other node may have left again before the next call of Sole
 	}
 	var next *catalog.Snapshot
 	var superseded []*catalog.Table
 	err := s.cfg.DB.Run(ctx, func(ctx context.Context, t catalog.Txn) (err error) {
-		next, superseded, err = catalog.UpdateSnapshot(ctx, t, s.snapshot.Load())
+		next, superseded, err = catalog.UpdateSnapshot(ctx, t, s.snapshot.Load(), known)
 		return err
 	})
 	if err != nil {
@@ -521,7 +524,7 @@ func (s *Source) follow(ctx context.Context, age time.Duration) error {
 	}
 	defer s.release()
 	if counter != s.counter.Load() || time.Since(s.fullAt) > age {
-		if err := s.refreshLocked(ctx); err != nil {
+		if err := s.refreshLocked(ctx, nil); err != nil {
 			return err
 		}
 		s.counter.Store(counter)

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -25,12 +26,16 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 		}
 		return nil
 	}
-	committed := e.Config.DB.Now()
-	err := e.Config.Source.Publish(ctx, coll.Changes())
+	changes := coll.Changes()
+	c := commit{txn: coll.Locks.Holder().ID, before: e.Config.DB.Now(), lifts: coll.Locks.TakeLifts()}
+	if !e.Config.Source.Alone() {
+		c.rows = catalog.RowsOf(changes)
+	}
+	err := e.Config.Source.Publish(ctx, changes)
 	if err != nil && coll.Path.Session != nil && coll.UsesTemporary() {
 		coll.Path.Session.Lost(err)
 	}
-	var telling sync.WaitGroup // the three ways to tell other nodes share their round trips
+	var telling sync.WaitGroup // the two ways to tell other nodes share their round trips
 	telling.Go(func() {
 		if err == nil {
 			err = e.Config.Source.Announce(ctx)
@@ -39,10 +44,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 			e.Log.Warn("a committed schema change cannot be announced, so nodes see it some seconds late", "error", err)
 		}
 	})
-	if lifts := coll.Locks.TakeLifts(); len(lifts) > 0 {
-		telling.Go(func() { runLifts(context.WithoutCancel(ctx), lifts) })
-	}
-	warning = e.awaitOthers(ctx, committed)
+	warning = e.awaitOthers(ctx, c)
 	telling.Wait()
 	if jobs := e.Queue.Take(coll); len(jobs) > 0 && e.Ctx.Err() == nil {
 		e.Go(func() { e.finishJobs(jobs) })
@@ -53,20 +55,30 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 // takeUpTimeout limits the calls of awaitOthers.
 const takeUpTimeout = 10 * time.Second
 
-// awaitOthers waits until each other node has the changes that were committed before a timestamp, or has lost its catalog lease.
+// commit describes a committed transaction for awaitOthers. rows and lifts may be nil.
+type commit struct {
+	txn kv.TxnID
+	// before is a timestamp above that of the commit.
+	before hlc.Timestamp
+	rows   map[catalog.ID]catalog.Row
+	lifts  []func(context.Context)
+}
+
+// awaitOthers waits until each other node has the changes of a commit, or has lost its catalog lease.
 //
 // A new object needs this wait as much as a changed one. Its name can hide another object in the search path, and a node that
 // finds that object has no reason to ask.
-func (e *Node) awaitOthers(ctx context.Context, committed hlc.Timestamp) (warning *sqlstate.Error) {
+func (e *Node) awaitOthers(ctx context.Context, c commit) (warning *sqlstate.Error) {
 	if e.Config.Peers == nil {
 		return nil
 	}
 	calling, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeUpTimeout)
 	defer cancel()
-	err := e.Config.Peers.TakeUp(calling)
+	err := e.Config.Peers.TakeUp(calling, c.txn, c.rows)
+	runLifts(calling, c.lifts)
 	if err != nil {
 		// A node can keep its lease although it does not answer this one. Its lease says how recent its catalog is.
-		err = e.Config.Source.AwaitAdopted(ctx, committed)
+		err = e.Config.Source.AwaitAdopted(ctx, c.before)
 	}
 	if err == nil {
 		return nil
@@ -109,7 +121,7 @@ func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) (warning 
 	if !p.Changes {
 		return nil
 	}
-	return e.awaitOthers(ctx, committed)
+	return e.awaitOthers(ctx, commit{txn: p.ID, before: committed})
 }
 
 // AfterUnknown handles a transaction whose commit has an unknown outcome. It keeps the schema locks until the node has read the

@@ -166,6 +166,15 @@ func (x *Txn) ClaimName(schema catalog.ID, name string, ifNotExists bool) (bool,
 	return false, x.IfNotExists(ifNotExists, sqlstate.New(code, "%s %q already exists", what, name))
 }
 
+// ClaimNameAndIDs is ClaimName and ExpectIDs in one round trip.
+func (x *Txn) ClaimNameAndIDs(schema catalog.ID, name string, ifNotExists bool, ids int) (ok bool, err error) {
+	if x.Node.Config.Source.Alone() {
+		return x.ClaimName(schema, name, ifNotExists)
+	}
+	x.Catalog.Temps().ExpectIDsDuring(x.Ctx, ids, schema, name, func() { ok, err = x.ClaimName(schema, name, ifNotExists) })
+	return ok, err
+}
+
 // ChooseName returns an unused name for an index, constraint or sequence. taken reports whether the statement itself already uses
 // a name for another object.
 func (x *Txn) ChooseName(schema catalog.ID, name1, name2, label string, taken func(string) bool) (string, error) {

@@ -22,7 +22,7 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 	if err != nil {
 		return err
 	}
-	if ok, err := x.ClaimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
+	if ok, err := x.ClaimNameAndIDs(schema.ID, stmt.Name.Name, stmt.IfNotExists, idsOf(stmt)); !ok {
 		return err
 	}
 	if stmt.Partition != nil {
@@ -39,7 +39,6 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 			return err
 		}
 	}
-	x.ExpectIDs(idsOf(stmt))
 	t, err := New(x, stmt.Name.Name, schema)
 	if err != nil {
 		return err
