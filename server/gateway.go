@@ -109,6 +109,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
 	g.tableWaits.sessions = g.sql
+	g.backups.Restored = g.sql.Host().Queries.Analyst.Counted
 	g.openMetrics(t, d.admin.wire)
 	g.auth = &login.Authenticator{
 		Time: p.cfg.Time, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil, LDAP: p.cfg.LDAP, OpenID: p.cfg.OpenID,

@@ -52,6 +52,8 @@ type Service struct {
 	RangeMaxBytes int64
 	Jobs          *job.Runner
 	Schema        *change.Node
+	// Restored receives the numbers of rows of restored tables. Their statistics may have been outdated when the backup was made.
+	Restored func(ctx context.Context, rows map[catalog.ID]int64)
 	// Rehearse restores a snapshot as a new cluster in a temporary folder, checks this cluster, and deletes it. It returns the number of
 	// restored rows.
 	Rehearse func(context.Context, *backup.Snapshot) (rows int64, err error)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -34,7 +35,7 @@ type ingestRequest struct {
 }
 
 type ingestReply struct {
-	Bytes int64 `json:"bytes"`
+	Tally clone.Tally `json:"tally"`
 	// Now is the node's clock after its last write.
 	Now hlc.Timestamp `json:"now"`
 	// Code and Message describe an error of the backup, which ends the job.
@@ -53,7 +54,7 @@ func (b *Service) IngestForPeer(ctx context.Context, req ingestRequest) (reply i
 	if err != nil {
 		return reply, err
 	}
-	reply.Bytes, err = clone.CopyParts(ctx, b.Schema.Config.DB, backupOrigin{b, req.Place, loc, snapshot}, req.Parts)
+	reply.Tally, err = clone.CopyParts(ctx, b.Schema.Config.DB, backupOrigin{b, req.Place, loc, snapshot}, req.Parts)
 	if e, ok := errors.AsType[*sqlstate.Error](err); ok && ctx.Err() == nil {
 		reply.Code, reply.Message, err = e.Code, e.Message, nil
 	}
@@ -62,7 +63,7 @@ func (b *Service) IngestForPeer(ctx context.Context, req ingestRequest) (reply i
 }
 
 // Spread implements clone.Backup.
-func (o backupOrigin) Spread(ctx context.Context, parts []clone.Part, advance func(done, all int, bytes int64) error) (bool, error) {
+func (o backupOrigin) Spread(ctx context.Context, parts []clone.Part, tally *clone.Tally, advance func(done, all int) error) (bool, error) {
 	tasks := planIngest(parts, o.snapshot.Cuts(o.b.RangeMaxBytes/4))
 	if len(tasks) < 2 {
 		return false, nil
@@ -71,43 +72,47 @@ func (o backupOrigin) Spread(ctx context.Context, parts []clone.Part, advance fu
 	// A request without parts shows whether a node can read this moment. Its folder may be an old copy.
 	peer.Ask(ctx, o.b.Peers, o.b.Peers.Live(), peer.Timeout, CallIngest, ingestRequest{Place: o.place, At: o.snapshot.Time},
 		func(n keys.NodeID, _ ingestReply) { nodes = append(nodes, n) })
-	if len(nodes) < 2 {
-		return false, nil
+	if len(nodes) > 1 {
+		o.b.prepareRange(ctx, keys.TablePrefix(nil, parts[len(parts)-1].Table+1), 0) // later tables stay where they are
 	}
-	o.b.prepareRange(ctx, keys.TablePrefix(nil, parts[len(parts)-1].Table+1), 0) // later tables stay where they are
-	return true, o.runTasks(ctx, tasks, nodes, advance)
+	return true, o.runTasks(ctx, tasks, nodes, tally, advance)
 }
 
 // runTasks gives each task to the next idle node.
-func (o backupOrigin) runTasks(ctx context.Context, tasks []ingestTask, idle []keys.NodeID, advance func(done, all int, bytes int64) error) error {
+func (o backupOrigin) runTasks(ctx context.Context, tasks []ingestTask, idle []keys.NodeID, tally *clone.Tally, advance func(done, all int) error) error {
 	type result struct {
 		node  keys.NodeID
-		bytes int64
+		tally clone.Tally
 		err   error
 	}
 	results := make(chan result, len(idle))
 	var wg sync.WaitGroup
 	// After an error, the running tasks go on, so that none writes after the clean-up.
 	defer wg.Wait()
-	var total int64
+	shared := len(idle) > 1
 	for started, done := 0, 0; done < len(tasks); {
-		if len(idle) > 0 && started < len(tasks) {
+		if err := advance(done, len(tasks)); err != nil {
+			return err
+		}
+		if len(results) == 0 && len(idle) > 0 && started < len(tasks) {
 			node, task := idle[0], tasks[started]
-			idle, started = idle[1:], started+1
-			o.b.prepareRange(ctx, task.start, node)
+			if idle, started = idle[1:], started+1; shared {
+				o.b.prepareRange(ctx, task.start, node)
+			}
 			wg.Go(func() {
-				size, err := o.ingestOn(ctx, node, task.parts)
-				results <- result{node, size, err}
+				copied, err := o.ingestOn(ctx, node, task.parts)
+				results <- result{node, copied, err}
 			})
 			continue
 		}
-		r := <-results
-		if r.err != nil {
-			return r.err
-		}
-		idle, done, total = append(idle, r.node), done+1, total+r.bytes
-		if err := advance(done, len(tasks), total); err != nil {
-			return err
+		select {
+		case r := <-results:
+			if r.err != nil {
+				return r.err
+			}
+			idle, done = append(idle, r.node), done+1
+			tally.Add(r.tally)
+		case <-time.After(time.Second): // advance omits reports that follow each other closely
 		}
 	}
 	return nil
@@ -124,7 +129,7 @@ func (b *Service) prepareRange(ctx context.Context, start keys.Key, node keys.No
 	}
 }
 
-func (o backupOrigin) ingestOn(ctx context.Context, node keys.NodeID, parts []clone.Part) (int64, error) {
+func (o backupOrigin) ingestOn(ctx context.Context, node keys.NodeID, parts []clone.Part) (none clone.Tally, _ error) {
 	if node == o.b.Peers.Self {
 		return clone.CopyParts(ctx, o.b.Schema.Config.DB, o, parts)
 	}
@@ -132,13 +137,13 @@ func (o backupOrigin) ingestOn(ctx context.Context, node keys.NodeID, parts []cl
 	defer cancel()
 	reply, err := peer.Call[ingestReply](ctx, o.b.Peers.Send, node, CallIngest, ingestRequest{o.place, o.snapshot.Time, parts})
 	if err != nil {
-		return 0, fmt.Errorf("restore a part on %s: %w", node, err)
+		return none, fmt.Errorf("restore a part on %s: %w", node, err)
 	}
 	o.b.Clock.Update(reply.Now)
 	if reply.Message != "" {
-		return 0, sqlstate.New(reply.Code, "%s", reply.Message)
+		return none, sqlstate.New(reply.Code, "%s", reply.Message)
 	}
-	return reply.Bytes, nil
+	return reply.Tally, nil
 }
 
 // planIngest divides parts into tasks at cuts. Both ascend. Cuts outside of the copied indexes have no effect.

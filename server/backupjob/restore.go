@@ -111,7 +111,7 @@ func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
 			loc.Close()
 		}
 	}()
-	return clone.Restore(ctx, b.Schema, run, spec.Task, func() (_ clone.Backup, err error) {
+	rows, err := clone.Restore(ctx, b.Schema, run, spec.Task, func() (_ clone.Backup, err error) {
 		var snapshot *backup.Snapshot
 		if loc, err = b.findForJob(ctx, run, spec.Place); err == nil {
 			snapshot, err = loc.At(ctx, spec.At)
@@ -126,6 +126,8 @@ func (b *Service) runRestore(ctx context.Context, run *job.Run) error {
 		}
 		return nil, job.Permanent(restoreError(err))
 	})
+	b.Restored(ctx, rows)
+	return err
 }
 
 func (b *Service) cleanRestore(ctx context.Context, run *job.Run) error {

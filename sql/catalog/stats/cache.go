@@ -154,6 +154,17 @@ func (c *Cache) resized(e *entry) {
 	}
 }
 
+// Correct sets the number of rows of a table. The difference from the estimate counts as changed rows.
+func (c *Cache) Correct(id catalog.ID, rows int64) {
+	e := c.entry(id)
+	_, estimate := e.rows()
+	e.grown.Add(rows - estimate)
+	e.changed.Add(max(rows-estimate, estimate-rows))
+	if c.resized(e); e.stale() {
+		c.wake(id, e)
+	}
+}
+
 // Generation returns a counter that changes when new plans may be better than cached ones. The call is one atomic load.
 func (c *Cache) Generation() uint64 { return c.generation.Load() }
 

@@ -70,6 +70,7 @@ type objectCopy struct {
 	space copySpace
 	// watcher follows the progress. It may be nil.
 	watcher copyWatcher
+	tally   Tally
 }
 
 // copyWatcher follows the progress of a copy. An error ends the copy.
@@ -92,9 +93,7 @@ func objectRows(table uint32, first, end catalog.ID) keys.Span {
 	return keys.Span{Start: catalog.SystemKey(table, uint64(first)), End: catalog.SystemKey(table, uint64(end))}
 }
 
-// clearCopy deletes the data of a copy whose transaction has not committed and never will.
-func clearCopy(ctx context.Context, e *change.Node, s copySpace) error {
-	var spans []keys.Span
+func (s copySpace) spans() (spans []keys.Span) {
 	if s.First < s.End {
 		spans = append(spans, keys.Span{Start: keys.TablePrefix(nil, uint32(s.First)), End: keys.TablePrefix(nil, uint32(s.End))})
 		for _, table := range change.ObjectTables {
@@ -104,7 +103,12 @@ func clearCopy(ctx context.Context, e *change.Node, s copySpace) error {
 	if s.Database != 0 {
 		spans = append(spans, catalog.LargeObjectSpans(s.Database)...)
 	}
-	for _, s := range spans {
+	return spans
+}
+
+// clearCopy deletes the data of a copy whose transaction has not committed and never will.
+func clearCopy(ctx context.Context, e *change.Node, space copySpace) error {
+	for _, s := range space.spans() {
 		if err := e.Config.DB.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: s.Start, EndKey: s.End}}}); err != nil {
 			return err
 		}
@@ -260,10 +264,9 @@ func (c *objectCopy) date(complete hlc.Timestamp) error {
 // dataCopy is the state of copyData.
 type dataCopy struct {
 	*objectCopy
-	ctx   context.Context
-	from  Origin
-	out   *backfill.Copier
-	bytes int64
+	ctx  context.Context
+	from Origin
+	out  *backfill.Copier
 }
 
 // systemRow is a row of a system table that belongs to an object, such as the counter of a sequence.
@@ -317,7 +320,7 @@ func (d *dataCopy) tables() error {
 			if d.watcher == nil {
 				return nil
 			}
-			return d.watcher.advance(d.ctx, "table "+to.Name, done, all, d.bytes)
+			return d.watcher.advance(d.ctx, "table "+to.Name, done, all, d.tally.Bytes)
 		}
 		if err := advance(); err != nil {
 			return err
@@ -347,15 +350,14 @@ func (d *dataCopy) spread() (bool, error) {
 			parts = append(parts, d.partOf(from, to))
 		}
 	}
-	return backup.Spread(d.ctx, parts, func(done, all int, bytes int64) error {
-		d.bytes = bytes
-		return d.watcher.advance(d.ctx, "parts on several nodes", done, all, bytes)
+	return backup.Spread(d.ctx, parts, &d.tally, func(done, all int) error {
+		return d.watcher.advance(d.ctx, "parts of tables", done, all, d.tally.Bytes)
 	})
 }
 
 // partOf returns a whole table as a Part.
 func (d *dataCopy) partOf(from, to *catalog.Table) Part {
-	p := Part{Span: from.Span(), Table: uint32(to.ID), Indexes: map[uint32]uint32{}}
+	p := Part{Span: from.Span(), Table: uint32(to.ID), Indexes: map[uint32]uint32{}, Primary: from.Primary.ID}
 	live := map[uint32]bool{}
 	for ix := range to.AllIndexes {
 		live[ix.ID] = true
@@ -380,10 +382,10 @@ func (d *dataCopy) table(from, to *catalog.Table, advance func() error) error {
 			withOIDs[ix.ID] = ix
 		}
 	}
-	return part.copyTo(d.ctx, d.from, d.out, func(key, value []byte) (_, _ []byte, _ error) {
-		before := d.bytes
-		d.bytes += int64(len(key) + len(value))
-		if d.bytes/progressBytes > before/progressBytes {
+	reported := d.tally.Bytes
+	return part.copyTo(d.ctx, d.from, d.out, &d.tally, func(key, value []byte) (_, _ []byte, _ error) {
+		if d.tally.Bytes >= reported+progressBytes {
+			reported = d.tally.Bytes
 			if err := advance(); err != nil {
 				return nil, nil, err
 			}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 )
 
@@ -15,6 +16,29 @@ type Part struct {
 	// Table is the ID of the copy. Indexes maps the IDs of the indexes that it has.
 	Table   uint32
 	Indexes map[uint32]uint32
+	// Primary is the ID of the origin's primary index.
+	Primary uint32
+}
+
+// Tally counts copied data. Rows has the number of rows for each Part.Table.
+type Tally struct {
+	Bytes int64
+	Rows  map[catalog.ID]int64
+}
+
+// Add adds more to t.
+func (t *Tally) Add(more Tally) {
+	t.Bytes += more.Bytes
+	for table, rows := range more.Rows {
+		t.addRows(table, rows)
+	}
+}
+
+func (t *Tally) addRows(table catalog.ID, rows int64) {
+	if t.Rows == nil {
+		t.Rows = map[catalog.ID]int64{}
+	}
+	t.Rows[table] += rows
 }
 
 // Rename appends the key of the copy to dst. ok is false if the copy does not get the key. Keys keep their order.
@@ -34,12 +58,17 @@ func indexOf(key keys.Key) uint32 {
 	return 0
 }
 
-// copyTo copies the part. visit may replace each pair of the origin.
-func (p *Part) copyTo(ctx context.Context, from Origin, out *backfill.Copier, visit func(key, value []byte) (_, _ []byte, _ error)) error {
+// copyTo copies the part, and adds it to tally. visit may replace each pair of the origin.
+func (p *Part) copyTo(ctx context.Context, from Origin, out *backfill.Copier, tally *Tally, visit func(key, value []byte) (_, _ []byte, _ error)) error {
 	var renamed keys.Key
+	var rows int64
+	defer func() { tally.addRows(catalog.ID(p.Table), rows) }()
 	return from.Scan(ctx, p.Span, func(key, value []byte) (err error) {
 		if p.Indexes[indexOf(key)] == 0 {
 			return nil
+		}
+		if tally.Bytes += int64(len(key) + len(value)); indexOf(key) == p.Primary && !rowenc.IsExternalKey(key) {
+			rows++
 		}
 		if key, value, err = visit(key, value); err != nil {
 			return err
@@ -49,14 +78,11 @@ func (p *Part) copyTo(ctx context.Context, from Origin, out *backfill.Copier, vi
 	})
 }
 
-// CopyParts does a share of the work of Backup.Spread. It returns the number of copied bytes.
-func CopyParts(ctx context.Context, db catalog.DB, from Origin, parts []Part) (bytes int64, err error) {
+// CopyParts does a share of the work of Backup.Spread.
+func CopyParts(ctx context.Context, db catalog.DB, from Origin, parts []Part) (tally Tally, err error) {
 	out := backfill.NewCopier(ctx, db)
 	for i := 0; i < len(parts) && err == nil; i++ {
-		err = parts[i].copyTo(ctx, from, out, func(key, value []byte) (_, _ []byte, _ error) {
-			bytes += int64(len(key) + len(value))
-			return key, value, nil
-		})
+		err = parts[i].copyTo(ctx, from, out, &tally, func(key, value []byte) (_, _ []byte, _ error) { return key, value, nil })
 	}
-	return bytes, out.Finish(err)
+	return tally, out.Finish(err)
 }

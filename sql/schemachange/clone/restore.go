@@ -57,9 +57,9 @@ type Backup interface {
 	Origin
 	// LastMoment returns the last moment of the location at which an object matches, or 0 if there is none.
 	LastMoment(ctx context.Context, match func(catalog.Descriptor) bool) (hlc.Timestamp, error)
-	// Spread copies ascending parts on several nodes, and reports its progress to advance. If this is not worthwhile, it does nothing
-	// and returns false.
-	Spread(ctx context.Context, parts []Part, advance func(done, all int, bytes int64) error) (bool, error)
+	// Spread copies ascending parts in tasks, on several nodes if it can. It adds each task to tally, and reports its progress to
+	// advance. If the parts are too small, it does nothing and returns false.
+	Spread(ctx context.Context, parts []Part, tally *Tally, advance func(done, all int) error) (bool, error)
 }
 
 // restoreProgress is the progress of a job, as JSON.
@@ -107,6 +107,8 @@ type restoreRun struct {
 	task     RestoreTask
 	progress restoreProgress
 	reported time.Time
+	// tally belongs to the last attempt.
+	tally *Tally
 }
 
 func progressOf(j *job.Job) (p restoreProgress, err error) {
@@ -116,24 +118,27 @@ func progressOf(j *job.Job) (p restoreProgress, err error) {
 	return p, job.Permanent(err)
 }
 
-// Restore is the Run method of the job's worker. open returns the backup. It is not called if the work is already done.
-func Restore(ctx context.Context, e *change.Node, run *job.Run, task RestoreTask, open func() (Backup, error)) error {
+// Restore is the Run method of the job's worker. open returns the backup. It is not called if the work is already done. rows has the
+// sizes of the tables that this call has restored.
+func Restore(ctx context.Context, e *change.Node, run *job.Run, task RestoreTask, open func() (Backup, error)) (rows map[catalog.ID]int64, _ error) {
 	progress, err := progressOf(run.Job)
 	if err != nil || progress.Done {
-		return err
+		return nil, err
 	}
 	from, err := open()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	a := &restoreRun{e: e, run: run, task: task, progress: progress}
-	err = e.Transact(ctx, nil, func(x *change.Txn) error { return a.attempt(x, from) })
+	if err = e.Transact(ctx, nil, func(x *change.Txn) error { return a.attempt(x, from) }); err == nil {
+		return a.tally.Rows, nil
+	}
 	// Errors of the backup and of the statement are final. Others come from the cluster, which recovers.
 	failure, final := errors.AsType[*sqlstate.Error](err)
 	if !final || ctx.Err() != nil || kv.IsAmbiguous(err) {
-		return err
+		return nil, err
 	}
-	return cmp.Or(run.Checkpoint(ctx, func(s *job.State) {
+	return nil, cmp.Or(run.Checkpoint(ctx, func(s *job.State) {
 		s.Progress, _ = json.Marshal(restoreProgress{Space: a.progress.Space, Detail: failure.Detail, Hint: failure.Hint})
 	}), job.Permanent(err))
 }
@@ -144,12 +149,29 @@ func CleanRestore(ctx context.Context, e *change.Node, run *job.Run) error {
 	if err != nil || progress.Done {
 		return err
 	}
-	return clearCopy(ctx, e, progress.Space)
+	return clearAttempt(ctx, e, progress.Space)
+}
+
+// clearAttempt deletes the data of a failed attempt. Other nodes may not have stopped writing them, so a new guard deletes them again
+// later. The attempt's own guard does not suffice, because its period has begun with the attempt.
+func clearAttempt(ctx context.Context, e *change.Node, space copySpace) error {
+	if space == (copySpace{}) {
+		return nil
+	}
+	if err := clearCopy(ctx, e, space); err != nil {
+		return err
+	}
+	guard, err := e.Queue.New(ctx, job.Guard, space.spans()...)
+	if err != nil {
+		return err
+	}
+	defer e.Queue.Release(guard)
+	return e.Queue.Write(ctx, guard)
 }
 
 // attempt restores the objects in the transaction of x.
 func (a *restoreRun) attempt(x *change.Txn, from Backup) error {
-	if err := clearCopy(x.Ctx, a.e, a.progress.Space); err != nil {
+	if err := clearAttempt(x.Ctx, a.e, a.progress.Space); err != nil {
 		return err
 	}
 	a.progress = restoreProgress{}
@@ -163,7 +185,7 @@ func (a *restoreRun) attempt(x *change.Txn, from Backup) error {
 	}
 	x.Session, x.Catalog.Path.Database = w.Session(), a.task.Into
 	err := copyForeign(x, from, func(m *foreignCopy) error {
-		m.fallbackOwner, m.watcher = a.task.FallbackOwner, a
+		m.fallbackOwner, m.watcher, a.tally = a.task.FallbackOwner, a, &m.tally
 		db := databaseNamed(m.catalog, a.task.Database)
 		switch {
 		case db == nil:

@@ -129,6 +129,15 @@ func (a *Analyst) Table(ctx context.Context, id catalog.ID) *stats.Table {
 	return cache.Table(id)
 }
 
+// Counted tells the analyst the numbers of rows of tables that no statement has filled. It collects new statistics for those whose
+// stored ones disagree.
+func (a *Analyst) Counted(ctx context.Context, rows map[catalog.ID]int64) {
+	for id, n := range rows {
+		a.Table(ctx, id)
+		a.cfg.Stats.Correct(id, n)
+	}
+}
+
 // serve loads the statistics of tables. If the stored ones are outdated, it collects new ones.
 func (a *Analyst) serve(ctx context.Context, due []catalog.ID) error {
 	cache, now := a.cfg.Stats, types.TimestampFromTime(time.Now())
