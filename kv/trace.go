@@ -29,8 +29,15 @@ type TraceCounts struct {
 	LockWaits int64
 }
 
-// Answered counts the answer of a range on a node. remote is true if the answer came over the network.
-func (t *Trace) Answered(id keys.RangeID, node keys.NodeID, b *Batch, remote bool) {
+// RowPacker is a RowFilter that packs several rows into one result without a key.
+type RowPacker interface {
+	// RowsIn returns the number of rows in a result.
+	RowsIn(result []byte) int
+}
+
+// Answered counts the answer of a range on a node. remote is true if the answer came over the network. before has the rows that the
+// first operations had before the request.
+func (t *Trace) Answered(id keys.RangeID, node keys.NodeID, b *Batch, before []Rows, remote bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.initLocked()
@@ -45,13 +52,30 @@ func (t *Trace) Answered(id keys.RangeID, node keys.NodeID, b *Batch, remote boo
 	for i := range b.Ops {
 		switch o := &b.Ops[i]; {
 		case o.Rows != nil:
-			t.Rows += int64(o.Rows.Count)
-			t.Bytes += int64(len(o.Rows.Buf))
+			pos := 0
+			if i < len(before) {
+				pos = len(before[i].Buf)
+			}
+			t.Rows += rowsFrom(o, pos)
+			t.Bytes += int64(len(o.Rows.Buf) - pos)
 		case o.Found:
 			t.Rows++
 			t.Bytes += int64(len(o.Key) + len(o.Value))
 		}
 	}
+}
+
+// rowsFrom counts the rows of a scan from a position on.
+func rowsFrom(o *Op, pos int) (rows int64) {
+	packer, packs := o.Filter.(RowPacker)
+	for key, value, _, next, ok := o.Rows.Next(pos); ok; key, value, _, next, ok = o.Rows.Next(next) {
+		if packs && len(key) == 0 {
+			rows += int64(packer.RowsIn(value))
+		} else {
+			rows++
+		}
+	}
+	return rows
 }
 
 // Retried counts a request to a replica that could not serve it.

@@ -132,7 +132,7 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 		if err == nil || classify(err) == passUp {
 			if b.Trace != nil {
 				local, _ := e.desc.Replica(s.cfg.LocalStore)
-				b.Trace.Answered(b.RangeID, local.Node, b, false)
+				b.Trace.Answered(b.RangeID, local.Node, b, nil, false)
 			}
 			return err
 		}
@@ -343,7 +343,7 @@ func (s *Sender) route(ctx context.Context, b *kv.Batch, began time.Time) error 
 		err = s.sendTo(ctx, target, e, b)
 		if b.Trace != nil {
 			if err == nil {
-				b.Trace.Answered(e.desc.RangeID, target.Node, b, target.Store != s.cfg.LocalStore)
+				b.Trace.Answered(e.desc.RangeID, target.Node, b, marks, target.Store != s.cfg.LocalStore)
 			} else if classify(err) != passUp {
 				b.Trace.Retried()
 			}

@@ -85,7 +85,7 @@ func (s *Sender) sendTogether(ctx context.Context, to kv.ReplicaDescriptor, h kv
 		s.metrics.Ambiguous.Add(1)
 		err = &kv.AmbiguousError{Cause: err}
 	case err == nil && b.Trace != nil:
-		b.Trace.Answered(b.RangeID, to.Node, b, to.Store != s.cfg.LocalStore)
+		b.Trace.Answered(b.RangeID, to.Node, b, nil, to.Store != s.cfg.LocalStore)
 	}
 	return b, err
 }

@@ -25,6 +25,7 @@ import (
 //
 // A program never decides that a query fails. If it fails, the scan reads plain rows instead (scanPushdown.abandon).
 type pushdown struct {
+	resultCounter
 	program []byte
 	// local runs the filter on this node if several ranges are read at the same time.
 	local *RemoteScans

@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -40,6 +41,22 @@ const (
 	resultGroups  byte = 2
 	resultDropped byte = 3
 )
+
+// resultCounter implements kv.RowPacker for these results. A group counts as a row.
+type resultCounter struct{}
+
+func (resultCounter) RowsIn(result []byte) int {
+	if len(result) == 0 || result[0] == resultDropped {
+		return 0
+	}
+	r := bytes.NewReader(result[1:])
+	_, _ = binary.ReadUvarint(r) // the scan reports a malformed result
+	n, _ := binary.ReadUvarint(r)
+	if result[0] == resultGroups {
+		n, _ = binary.ReadUvarint(r)
+	}
+	return int(n)
+}
 
 // remoteHeldBytesMax is the maximum size of the groups or best rows of a page. When it is exceeded, the groups are sent and new ones are
 // started.
@@ -123,6 +140,7 @@ func (s *RemoteScans) Codec() kv.Codec {
 
 // remoteScan runs a program on the rows of one range. It implements kv.RowFilter.
 type remoteScan struct {
+	resultCounter
 	// prefix is that of the index in the program.
 	prefix  keys.Key
 	s       *RemoteScans

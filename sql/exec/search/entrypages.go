@@ -173,3 +173,11 @@ func (p *entryPacker) Finish(out *kv.Rows) error {
 	p.packed = p.packed[:0]
 	return nil
 }
+
+// RowsIn implements kv.RowPacker.
+func (p *entryPacker) RowsIn(result []byte) (n int) {
+	for row, _, rest := postings.Block(result).Cut(); row != nil; row, _, rest = rest.Cut() {
+		n++
+	}
+	return n
+}
