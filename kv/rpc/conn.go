@@ -251,7 +251,7 @@ func (c *conn) send(ctx context.Context, b *kv.Batch) error {
 		}
 		return st.sendPage(ctx, b)
 	}
-	r, err := c.roundTrip(ctx, recordRequest, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
+	r, err := c.roundTrip(ctx, recordRequest, 0, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
 	if err != nil {
 		return err
 	}
@@ -273,8 +273,8 @@ func (d *Dialer) result(ctx context.Context, node keys.NodeID, r reply, b *kv.Ba
 	return result
 }
 
-// roundTrip sends a record and returns the reply. The error is a *dist.SendError.
-func (c *conn) roundTrip(ctx context.Context, kind uint8, fill func([]byte) []byte) (reply, error) {
+// roundTrip sends a record and returns the reply. grace is as in Exchange. The error is a *dist.SendError.
+func (c *conn) roundTrip(ctx context.Context, kind uint8, grace time.Duration, fill func([]byte) []byte) (reply, error) {
 	st, err := c.stream(ctx)
 	if err != nil {
 		return reply{}, &dist.SendError{Node: c.node, Cause: err}
@@ -282,6 +282,18 @@ func (c *conn) roundTrip(ctx context.Context, kind uint8, fill func([]byte) []by
 	q, err := st.start(kind, timeLeft(ctx), fill)
 	if err != nil {
 		return reply{}, err
+	}
+	if grace > 0 {
+		select {
+		case r := <-q.w.reply:
+			return st.received(q, r)
+		case <-st.done:
+		case <-ctx.Done():
+			_, _ = st.w.add(recordCancel, q.id, 0, nil)
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(context.Background(), grace)
+			defer cancel()
+		}
 	}
 	return st.await(ctx, q)
 }
@@ -330,14 +342,7 @@ func (st *clientStream) start(kind uint8, timeout time.Duration, fill func([]byt
 func (st *clientStream) await(ctx context.Context, q request) (reply, error) {
 	select {
 	case r := <-q.w.reply:
-		st.c.d.calls.Put(q.w)
-		switch r.arg {
-		case refused:
-			return reply{}, &dist.SendError{Node: st.c.node, Cause: errRefused}
-		case interrupted:
-			return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: errInterrupted}
-		}
-		return r, nil
+		return st.received(q, r)
 	case <-ctx.Done():
 		st.cancelRequest(q)
 		return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: ctx.Err()}
@@ -345,6 +350,18 @@ func (st *clientStream) await(ctx context.Context, q request) (reply, error) {
 		st.abandon(q.id, q.w)
 		return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: st.err}
 	}
+}
+
+// received ends a request with its reply.
+func (st *clientStream) received(q request, r reply) (reply, error) {
+	st.c.d.calls.Put(q.w)
+	switch r.arg {
+	case refused:
+		return reply{}, &dist.SendError{Node: st.c.node, Cause: errRefused}
+	case interrupted:
+		return reply{}, &dist.SendError{Node: st.c.node, Sent: true, Cause: errInterrupted}
+	}
+	return r, nil
 }
 
 // cancelRequest tells the other node that nobody waits for a reply.

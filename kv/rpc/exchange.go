@@ -28,7 +28,9 @@ var (
 
 // Exchange sends a request to the Exchanger of a node. It does not keep request, and the caller owns the reply. The error is a
 // *dist.SendError.
-func (d *Dialer) Exchange(ctx context.Context, node keys.NodeID, request []byte) ([]byte, error) {
+//
+// The end of ctx cancels the Exchanger. Exchange then waits up to grace for its answer, unless the request was relayed.
+func (d *Dialer) Exchange(ctx context.Context, node keys.NodeID, request []byte, grace time.Duration) ([]byte, error) {
 	fill := func(dst []byte) []byte { return longbytes.Append(dst, request) }
 	c, err := d.conn(node, ClassKV)
 	if err == errSilent {
@@ -38,7 +40,7 @@ func (d *Dialer) Exchange(ctx context.Context, node keys.NodeID, request []byte)
 		return nil, &dist.SendError{Node: node, Cause: err}
 	}
 	d.metrics.Requests.Add(1)
-	r, err := c.roundTrip(ctx, recordExchange, fill)
+	r, err := c.roundTrip(ctx, recordExchange, grace, fill)
 	if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 		<-ctx.Done() // the other node's timer may have fired earlier, and the caller reads the reason from ctx
 	}
@@ -75,7 +77,7 @@ func (ss *serverStream) serveExchange(ctx context.Context, w *worker, r task) {
 	ss.s.exchanging.Done()
 	ss.leave(r)
 	// Ignore errors: if the stream has ended, no caller waits for the reply.
-	if ctx.Err() != nil {
+	if ctx.Err() != nil && ss.s.exchanger.Load() == nil {
 		_, _ = ss.w.add(recordReply, r.id, interrupted, nil)
 		return
 	}

@@ -34,13 +34,13 @@ func requireSendError(t *testing.T, err error, sent bool) {
 
 func TestExchange(t *testing.T) {
 	p := newPair(t)
-	_, err := p.d.Exchange(t.Context(), 2, nil)
+	_, err := p.d.Exchange(t.Context(), 2, nil, 0)
 	requireSendError(t, err, false)
 
 	p.svc.ServeExchanges(p.echo.exchange)
 	for _, size := range []int{0, 10, 6 << 20, 10} {
 		request := bytes.Repeat([]byte{'x'}, size)
-		reply, err := p.d.Exchange(t.Context(), 2, request)
+		reply, err := p.d.Exchange(t.Context(), 2, request, 0)
 		require.NoError(t, err)
 		require.True(t, bytes.Equal(append([]byte{1}, request...), reply))
 	}
@@ -61,12 +61,12 @@ func TestBlockedExchange(t *testing.T) {
 			defer cancel()
 			result := make(chan error)
 			go func() {
-				_, err := p.d.Exchange(ctx, 2, []byte("wait"))
+				_, err := p.d.Exchange(ctx, 2, []byte("wait"), 0)
 				result <- err
 			}()
 			<-p.echo.waiting
 
-			_, err := p.d.Exchange(ctx, 2, nil)
+			_, err := p.d.Exchange(ctx, 2, nil, 0)
 			requireSendError(t, err, false)
 			require.NoError(t, p.d.Send(ctx, 2, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key("a")}}}), "batches have their own limit")
 

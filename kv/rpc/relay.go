@@ -113,7 +113,7 @@ func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload
 		answer, err = d.sendCall(ctx, c.cc, to, payload)
 	} else {
 		var r reply
-		r, err = c.roundTrip(ctx, kind, func(dst []byte) []byte { return append(dst, payload...) })
+		r, err = c.roundTrip(ctx, kind, 0, func(dst []byte) []byte { return append(dst, payload...) })
 		answer = r.payload
 	}
 	if se, ok := errors.AsType[*dist.SendError](err); ok && !se.Sent {

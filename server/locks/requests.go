@@ -3,6 +3,7 @@ package locks
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/dist"
@@ -82,13 +83,13 @@ func (r *Requests) Calls(send peer.Transport[keys.NodeID]) peer.Transport[keys.N
 }
 
 // Exchange sends a request of the SQL layer to a node.
-type Exchange = func(ctx context.Context, node keys.NodeID, request []byte) ([]byte, error)
+type Exchange = func(ctx context.Context, node keys.NodeID, request []byte, grace time.Duration) ([]byte, error)
 
 // Exchanges is like Calls for exchanges.
 func (r *Requests) Exchanges(send Exchange) Exchange {
-	return func(ctx context.Context, node keys.NodeID, request []byte) ([]byte, error) {
+	return func(ctx context.Context, node keys.NodeID, request []byte, grace time.Duration) ([]byte, error) {
 		r.add(destination{node: node}, 1)
 		defer r.add(destination{node: node}, -1)
-		return send(ctx, node, request)
+		return send(ctx, node, request, grace)
 	}
 }

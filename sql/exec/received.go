@@ -15,7 +15,7 @@ import (
 type Received struct {
 	plan.PhysBase
 	Batches []*types.Batch
-	// Groups are results of PartialGroups for the aggregation above. Rest returns the rows that they lack. Both may be nil.
+	// Groups are results of PartialGroups for the aggregation above. Rest returns the rows of this node. Both may be nil.
 	Groups [][]byte
 	Rest   plan.PhysNode
 }

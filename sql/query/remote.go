@@ -57,10 +57,14 @@ func (ex *Executor) NoteDraws(draws []Draw) {
 	}
 }
 
+// ReleaseReserved gives back the numbers that a failed agent has reserved, but not drawn. It precedes UndoDraws.
+func (ex *Executor) ReleaseReserved(ctx context.Context) {
+	ex.sequences.schema.Release(ctx, &ex.sequences.reservation)
+}
+
 // UndoDraws gives the numbers of an agent back, unless others have drawn since. So the gateway can repeat the statement without a gap.
 func (ex *Executor) UndoDraws(ctx context.Context) {
 	q := &ex.sequences
-	q.schema.Release(ctx, &q.reservation)
 	for _, r := range q.drawn {
 		q.schema.Undo(ctx, r.seq, r.first, r.last)
 	}

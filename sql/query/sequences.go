@@ -35,7 +35,7 @@ func (q *sequences) firing(done, left int) {
 }
 
 func (q *sequences) release() {
-	if !q.state.Args.Agent || q.state.Ctx.Err() == nil { // otherwise UndoDraws follows
+	if !q.state.Args.Agent || q.state.Ctx.Err() == nil { // otherwise ReleaseReserved follows
 		q.schema.Release(q.state.Ctx, &q.reservation)
 	}
 }

@@ -92,7 +92,7 @@ func (a *agent) serve(ctx context.Context, req *request, dst []byte) (_ []byte, 
 	err := guard.Run(a.runTraced)
 	panicked := guard.Log(s.Node.Logger, err, "a statement of another node, which runs it itself")
 	if err != nil {
-		a.fail(t, err)
+		a.fail(t, err, ctx.Err() != nil)
 	}
 	c := kv.Coder{Buf: dst}
 	a.reply.code(&c)
@@ -126,8 +126,8 @@ func (a *agent) end(t *txn.Txn) {
 	s.Ctx.Finish()
 }
 
-// fail replaces the answer after an error.
-func (a *agent) fail(t *txn.Txn, err error) {
+// fail replaces the answer after an error. cancelled says that the gateway has ended the request.
+func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	s, r := a.State, &a.reply
 	a.CloseCursors()
 	*r = reply{status: r.status}
@@ -144,7 +144,10 @@ func (a *agent) fail(t *txn.Txn, err error) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
-	if r.status != unknown {
+	a.Executor.ReleaseReserved(ctx)
+	if r.status == unknown || r.failure != nil || cancelled {
+		r.draws = a.Executor.Draws()
+	} else {
 		a.Executor.UndoDraws(ctx)
 	}
 	txn.Abandon(ctx, t)
@@ -318,11 +321,18 @@ func (a *agent) execute(c *query.Plan, params []types.Datum) (err error) {
 		return err
 	}
 	if req.part.yields != statementResult {
-		eachNode(c.Plan.Root, func(n plan.PhysNode) {
+		var root plan.PhysNode
+		eachNode(p.Root, func(n plan.PhysNode) {
 			if n.Phys().ID == req.part.root {
-				p, a.columns = withRoot(c.Plan, without(n, req.part.omitted)), n.Phys().Types()
+				root = without(n, req.part.omitted)
 			}
 		})
+		if req.part.yields == firstRows {
+			if root, err = firstRowsOf(s.EvalContext(params), root.(*plan.PLimit)); err != nil {
+				return err
+			}
+		}
+		p, a.columns = withRoot(p, root), root.Phys().Types()
 	}
 	mem := s.Memory.NewAccount()
 	defer mem.Close()

@@ -14,11 +14,15 @@
 // The gateway decides for each execution, by the leaseholders that it knows (sites.go):
 //
 //  1. If all tables are on one other node, the whole statement runs there. A write outside of a block also commits there (txn.Grant).
-//  2. Otherwise, a large query sends each part that reduces the rows of one node to that node. An aggregation over partitions runs on all
-//     their nodes, together with its joins (partitions.go). All parts run at once, and the gateway then runs the rest.
+//  2. Otherwise, a large query sends each part that reduces the rows of one node to that node. An aggregation or an ordered limit over
+//     partitions runs on all their nodes, together with its joins (partitions.go, limits.go). All parts run at once, and the gateway
+//     then runs the rest.
 //  3. Otherwise, a statement that reads most of its bytes on one other node runs there.
 //
 // A request names a part by the ID of its root. The agent must then have exactly the gateway's plan, which a digest shows.
+//
+// Agents do not replace pushdown (package scan) or early reads (sql/exec/dryrun.go, sql/exec/write/prefetch.go). These serve a table whose
+// ranges are on several nodes, small statements over tables of several nodes, and all statements that need their gateway.
 //
 // # Fallback
 //
@@ -26,6 +30,7 @@
 // statement itself, as it does if the answer is lost. The exceptions are aborts, deadlocks and lock timeouts: the client must
 // not wait twice. A row that leaves its partition during a wait also fails the statement, as in PostgreSQL.
 // An agent that declines gives its numbers back to their sequences, unless others have drawn since.
+// A statement that fails or is cancelled keeps them. So the gateway waits a moment for the answer of a cancelled agent, which has currval.
 //
 // An agent declines after an error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's
 // session (session.State.RequireGateway). In the last case and for large answers, the session keeps the next executions for itself.

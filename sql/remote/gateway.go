@@ -227,7 +227,7 @@ func (g *Gateway) describeStatement(req *request, st *Statement, snapshot *catal
 }
 
 // exchange sends a request and returns its answer. It is safe for concurrent use.
-func (g *Gateway) exchange(to keys.NodeID, req *request) (r reply) {
+func (g *Gateway) exchange(to keys.NodeID, req *request, grace time.Duration) (r reply) {
 	c := kv.Coder{Buf: append(make([]byte, 0, 256+len(req.settings)+len(req.text)+len(req.params)), version)}
 	req.code(&c)
 	var answer []byte
@@ -235,7 +235,7 @@ func (g *Gateway) exchange(to keys.NodeID, req *request) (r reply) {
 	if s := g.State; to == s.Node.ID {
 		answer = g.node.Serve(s.Ctx, to, c.Buf, nil)
 	} else {
-		answer, err = g.node.cfg.Exchange(s.Ctx, to, c.Buf)
+		answer, err = g.node.cfg.Exchange(s.Ctx, to, c.Buf, grace)
 	}
 	if e, ok := errors.AsType[sendError](err); ok && e.Unsent() || err == nil && len(answer) == 0 {
 		return reply{status: declined}
@@ -268,8 +268,16 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 		req.digest = digestOf(st.Chosen.Plan)
 	}
 	req.txn.Export(t, at.node, role)
-	r := g.exchange(at.node, req)
-	defer func() { g.note(st, at, &r, out.Done) }()
+	var grace time.Duration
+	if role == txn.SoleWriter || st.Chosen.Plan.Traits.Any(expr.CallsVolatile) { // it may draw numbers
+		grace = outcomeGrace
+	}
+	r := g.exchange(at.node, req, grace)
+	defer func() {
+		if g.note(st, at, &r, out.Done); out.Done || err != nil {
+			g.Executor.NoteDraws(r.draws)
+		}
+	}()
 	switch {
 	case r.status == committed:
 		req.grant.Committed(t, r.commitTS)
@@ -283,7 +291,6 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 		return Outcome{}, &kv.AmbiguousError{Cause: err}
 	}
 	if r.status == committed || r.status == finished && err == nil && s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) && r.txn.Join(t, at.node) {
-		g.Executor.NoteDraws(r.draws)
 		s.Eval.UUIDTime = r.uuidTime
 		return Outcome{Done: true, Count: r.count, Batches: batches, Committed: r.status == committed}, nil
 	}
@@ -306,8 +313,8 @@ func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
 	return s.Eval.Canceled()
 }
 
-// revokeGrace is how long a cancelled statement waits for its outcome. It allows for a leaseholder in another region.
-const revokeGrace = 400 * time.Millisecond
+// outcomeGrace is how long a cancelled statement waits for its outcome. It allows for a leaseholder in another region.
+const outcomeGrace = 400 * time.Millisecond
 
 // revoke finds the result of a commit whose answer was lost. If there is none, its error makes the session restart the transaction.
 func (g *Gateway) revoke(grant *txn.Grant, r *reply) error {
@@ -315,7 +322,7 @@ func (g *Gateway) revoke(grant *txn.Grant, r *reply) error {
 	var ctx context.Context = s.Ctx
 	if ctx.Err() != nil {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), revokeGrace)
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), outcomeGrace)
 		defer cancel()
 	}
 	memo, ok, err := grant.Revoke(ctx, t)
@@ -363,7 +370,7 @@ func (g *Gateway) runParts(st *Statement, shared *request, tasks []task) (*plan.
 		if req := *shared; task.site != here {
 			req.part = task.part
 			req.txn.Export(t, task.node, txn.SharedReader)
-			wg.Go(func() { replies[i] = g.exchange(task.node, &req) })
+			wg.Go(func() { replies[i] = g.exchange(task.node, &req, 0) })
 		}
 	}
 	wg.Wait()
@@ -392,8 +399,19 @@ func (g *Gateway) runParts(st *Statement, shared *request, tasks []task) (*plan.
 
 // receive adds the answer to a task to the nodes that replace those of the plan. It returns false if the answer is useless.
 func (g *Gateway) receive(received map[int]*exec.Received, t *task, r *reply) bool {
+	here := t.site == site{node: g.State.Node.ID}
+	if !here && (r.status != finished || !r.txn.Join(g.State.Txn.KV, t.node)) {
+		return false
+	}
+	if merge, ok := t.subtree.(*plan.PAppend); ok {
+		batches, err := g.batchesOf(r, merge.Types())
+		if !here {
+			receiveMerged(received, t, batches)
+		}
+		return err == nil
+	}
 	replaced := t.subtree
-	if t.yields == partialGroups {
+	if t.yields != nodeRows {
 		replaced = replaced.Kids()[0]
 	}
 	base := replaced.Phys()
@@ -401,14 +419,14 @@ func (g *Gateway) receive(received map[int]*exec.Received, t *task, r *reply) bo
 	received[base.ID] = n
 	var err error
 	switch {
-	case t.site == site{node: g.State.Node.ID}:
+	case here:
 		n.Rest = without(replaced, t.omitted)
-	case r.status != finished || !r.txn.Join(g.State.Txn.KV, t.node):
-		return false
 	case t.yields == partialGroups:
 		n.Groups, err = append(n.Groups, r.chunks...), g.State.Eval.Room(r.bytes())
 	default:
-		n.Batches, err = g.batchesOf(r, base.Types())
+		var batches []*types.Batch
+		batches, err = g.batchesOf(r, base.Types())
+		n.Batches = append(n.Batches, batches...)
 	}
 	return err == nil
 }
@@ -422,6 +440,9 @@ func (a *Analysis) add(p *plan.Physical, t *task, r *reply) {
 	_ = json.Unmarshal(r.measured, &m) // the plan then appears as never executed
 	if a.Stats == nil {
 		a.Stats, a.RunsOn = make([]run.NodeStats, p.Nodes), describe([]task{*t})
+	}
+	if t.yields == firstRows && t.root < len(m.Stats) {
+		m.Stats[t.root] = run.NodeStats{} // the agent has had another limit
 	}
 	AddStats(a.Stats, m.Stats)
 	if m.Counts.Bytes += r.bytes(); len(r.chunks) > 0 {

@@ -88,6 +88,8 @@ const (
 	statementResult yield = iota
 	nodeRows
 	partialGroups
+	// firstRows are the rows of orderBelow the root that this limit may read.
+	firstRows
 )
 
 func (r *request) code(c *kv.Coder) {

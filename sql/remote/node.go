@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -17,8 +18,9 @@ import (
 type Network struct {
 	// Leaseholder returns the probable leaseholder of a span, or 0 if none is known. ok is false if there are several.
 	Leaseholder func(keys.Span) (node keys.NodeID, ok bool)
-	// Exchange passes a request to Node.Serve on another node, and returns the answer. It is nil on a node without a network.
-	Exchange func(ctx context.Context, to keys.NodeID, request []byte) (reply []byte, err error)
+	// Exchange passes a request to Node.Serve on another node, and returns the answer. It is nil on a node without a network. After the end
+	// of ctx, it waits up to grace for the answer of the cancelled call.
+	Exchange func(ctx context.Context, to keys.NodeID, request []byte, grace time.Duration) (reply []byte, err error)
 }
 
 // Session has the parts of a session that a gateway or an agent uses.

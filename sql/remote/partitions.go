@@ -13,8 +13,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// This file divides an aggregation among the sites of partitions. Each site runs the whole input, but omits the partitions of the
-// others. This is valid if each row of the input then appears at exactly one site:
+// This file divides an aggregation or a limit among the sites of partitions. Each site runs the whole input, but omits the partitions of
+// the others. This is valid if each row of the input then appears at exactly one site:
 //
 //   - Filters, projections and full sorts treat each row alone.
 //   - So does a join for the rows of its left side, unless it keeps unmatched right rows. An inner join does so for either side. The other
@@ -44,17 +44,27 @@ func (d *division) bytes() (sum float64) {
 	return sum
 }
 
-// divide returns a task for each site of the partitions below an aggregation, including the gateway. It returns nil if this gains nothing.
-func (p *placer) divide(agg *plan.PAggregate) (tasks []task) {
-	d := p.divisionOf(agg.Input)
-	if d == nil || !scan.Mergeable(agg) || slices.ContainsFunc(run.AppendTypes(nil, agg.Keys), (*types.T).IsDomain) || !portable(run.AppendTypes(nil, agg.Keys)) {
+// divideGroups returns the tasks that compute partial groups, or nil.
+func (p *placer) divideGroups(agg *plan.PAggregate) []task {
+	keys := run.AppendTypes(nil, agg.Keys)
+	if !scan.Mergeable(agg) || slices.ContainsFunc(keys, (*types.T).IsDomain) || !portable(keys) {
+		return nil
+	}
+	return p.divide(agg.Input, task{part: part{yields: partialGroups, root: agg.ID}, subtree: agg}, bytesOf(agg))
+}
+
+// divide returns a copy of model for each site of the partitions in input, including the gateway. result is the size of one answer. It
+// returns nil if this gains nothing.
+func (p *placer) divide(input plan.PhysNode, model task, result float64) (tasks []task) {
+	d := p.divisionOf(input)
+	if d == nil {
 		return nil
 	}
 	accesses := make([][]access, len(d.table.Partitioning.Partitions))
 	for _, piece := range d.pieces {
 		accesses[piece.position] = append(accesses[piece.position], accessesOf(piece.input)...)
 	}
-	sites, saved, shared := make([]site, len(accesses)), 0.0, totalBytes(accessesOf(agg))
+	sites, saved, shared := make([]site, len(accesses)), 0.0, totalBytes(accessesOf(model.subtree))
 	for position := range accesses {
 		if len(accesses[position]) == 0 {
 			continue
@@ -65,10 +75,10 @@ func (p *placer) divide(agg *plan.PAggregate) (tasks []task) {
 		}
 		sites[position], saved, shared = s, saved+read, shared-totalBytes(accesses[position])
 		if !slices.ContainsFunc(tasks, func(t task) bool { return t.site == s }) {
-			tasks = append(tasks, task{s, part{yields: partialGroups, root: agg.ID}, agg})
+			tasks = append(tasks, task{s, model.part, model.subtree})
 		}
 	}
-	if saved == 0 || !p.gains(saved, float64(len(tasks))*(bytesOf(agg)+shared/2)) {
+	if saved == 0 || !p.gains(saved, float64(len(tasks))*(result+shared/2)) {
 		return nil
 	}
 	for i := range tasks {

@@ -150,7 +150,7 @@ type site struct {
 type task struct {
 	site
 	part
-	// subtree is the root of the part.
+	// subtree is the node whose rows or groups the site returns.
 	subtree plan.PhysNode
 }
 
@@ -255,9 +255,12 @@ func (p *placer) parts(n plan.PhysNode, limited bool) (tasks []task) {
 			return []task{{s, part{yields: nodeRows, root: n.Phys().ID}, n}}
 		}
 		if agg, ok := n.(*plan.PAggregate); ok && !together {
-			if tasks = p.divide(agg); tasks != nil {
-				return tasks
-			}
+			tasks = p.divideGroups(agg)
+		} else if limit, ok := n.(*plan.PLimit); ok && !together {
+			tasks = p.divideLimit(limit)
+		}
+		if tasks != nil {
+			return tasks
 		}
 	}
 	_, limits := n.(*plan.PLimit)

@@ -62,6 +62,8 @@ func TestTrafficOfJoins(t *testing.T) {
 		{"SELECT sum(b.v) FROM a JOIN b USING (id) UNION ALL SELECT sum(d.v) FROM c JOIN d USING (id)", "n3"},
 		{"SELECT p.v, sum(q.v) FROM p JOIN q USING (id) GROUP BY 1", "n1, n2, n3"},
 		{"SELECT k, count(*) FROM p JOIN kind ON k = v GROUP BY 1", "n1, n2, n3"},
+		{"SELECT * FROM p ORDER BY v DESC, id LIMIT 5 OFFSET 3", "n1, n2, n3"},
+		{"SELECT id FROM p JOIN q USING (id) ORDER BY p.v + q.v, id DESC LIMIT 5", "n1, n2, n3"},
 	}
 	for _, rows := range []int{2000, 20_000} {
 		Simulate(t, func(t *testing.T) {
@@ -234,5 +236,68 @@ func TestFailedWaitLeavesNoLocks(t *testing.T) {
 				}
 			}
 		}
+	})
+}
+
+// TestCurrvalAfterFailure checks that a statement keeps the numbers that it has drawn before it fails.
+func TestCurrvalAfterFailure(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE a (k int PRIMARY KEY, n serial); INSERT INTO a VALUES (1), (2)", nil)
+		other, pid, drawn := connect(t, c, 1), exec(t, s, "SELECT pg_backend_pid()")[0][0], 100
+		exec(t, s, "SELECT setval('a_n_seq', 100)")
+		exec(t, other, "BEGIN; DELETE FROM a WHERE k = 2")
+		c.Net.SetDelay(20*time.Millisecond, 0)
+		const waits, sleeps = "INSERT INTO a VALUES (2)", "SELECT nextval('a_n_seq'), pg_sleep(9) FROM a WHERE n = 1"
+		for _, remote := range []string{"off", "on"} {
+			for _, begin := range []string{"", "BEGIN;"} {
+				for _, k := range []struct{ timeout, text, code string }{
+					{"statement_timeout", waits, "57014"}, {"statement_timeout", sleeps, "57014"}, {"lock_timeout", waits, "55P03"},
+					{"", waits, "57014"}, {"", sleeps, "57014"}, {"lock_timeout", "INSERT INTO a VALUES (1)", "23505"},
+				} {
+					exec(t, s, "RESET ALL; SET spanlite.remote_execution = "+remote)
+					if k.timeout != "" {
+						exec(t, s, "SET "+k.timeout+" = '1s'")
+					}
+					_, outcome := begun(t, s, begin+k.text)
+					if k.timeout == "" {
+						exec(t, other, "SELECT pg_cancel_backend("+pid+")")
+					}
+					require.Equal(t, k.code, outcome())
+					drawn++
+					got := exec(t, s, "ROLLBACK; SELECT currval('a_n_seq'), lastval(), last_value FROM a_n_seq")
+					require.Equal(t, fmt.Sprint([][]int{{drawn, drawn, drawn}}), fmt.Sprint(got), "%s: %s %v", remote, begin, k)
+				}
+			}
+		}
+	})
+}
+
+// TestRowsMoved checks the count of EXPLAIN ANALYZE for scans with pushdown.
+func TestRowsMoved(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		_, s := startAway(t, "CREATE TABLE a (k int PRIMARY KEY, v int); INSERT INTO a SELECT g, g FROM generate_series(1, 9000) g", nil)
+		for _, setting := range []string{"remote_execution = on", "remote_execution = off", "push_down = off"} {
+			exec(t, s, "SET spanlite."+setting)
+			assert.Contains(t, fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE SELECT k FROM a WHERE v <= 9000")), "Rows Moved: 9000", setting)
+		}
+	})
+}
+
+// TestMergeOfPartitions checks that the first rows of an index need one request for each node, and not for each partition.
+func TestMergeOfPartitions(t *testing.T) {
+	schema, nodes := "CREATE TABLE p (id int PRIMARY KEY, v int) PARTITION BY HASH (id);", map[string]int{}
+	for i := range 9 {
+		schema += fmt.Sprintf("CREATE TABLE p%d PARTITION OF p FOR VALUES WITH (MODULUS 9, REMAINDER %[1]d);", i)
+		nodes[fmt.Sprint("p", i)] = 1 + i%3
+	}
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, schema+"INSERT INTO p SELECT g, -g FROM generate_series(1, 5000) g", nodes)
+		requests := uint64(math.MaxUint64)
+		for range 3 {
+			sent := c.Node(1).RequestsSent()
+			require.Equal(t, "[[-4991] [-4990]]", fmt.Sprint(exec(t, s, "SELECT v FROM p ORDER BY id DESC LIMIT 2 OFFSET 9")))
+			requests = min(requests, c.Node(1).RequestsSent()-sent)
+		}
+		require.EqualValues(t, 2, requests)
 	})
 }
