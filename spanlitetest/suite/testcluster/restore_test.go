@@ -124,6 +124,7 @@ func TestFaultsOfRestore(t *testing.T) {
 			endGuards()
 			exec(t, operator, "CANCEL JOB "+job)
 		}))
+		eventually(t, func() bool { return len(exec(t, s, "SELECT job FROM spanlite_jobs WHERE status = 'cancelled'")) == 1 })
 		require.NoError(t, db.Send(t.Context(), &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: late, Value: []byte("late")}}}))
 		endGuards()
 		n, _ := stored()
