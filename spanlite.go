@@ -141,7 +141,7 @@ func (s *Server) URL() string {
 func (s *Server) ConsoleURL() string { return s.node.ConsoleURL() }
 
 // Now returns the time of the node, which includes what Advance has skipped. An application can use it in place of time.Now.
-func (s *Server) Now() time.Time { return s.node.Clock().Time().Now() }
+func (s *Server) Now() time.Time { return s.node.Clock().Date() }
 
 // Advance moves the clock of the node forward, for all its databases. It needs Options.TestClock.
 func (s *Server) Advance(ctx context.Context, d time.Duration) error {

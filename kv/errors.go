@@ -28,6 +28,9 @@ type NotLeaseholderError struct {
 }
 
 func (e *NotLeaseholderError) Error() string {
+	if e.Leaseholder.Node == 0 {
+		return fmt.Sprintf("%s: not leaseholder", e.RangeID)
+	}
 	return fmt.Sprintf("%s: not leaseholder; try %s", e.RangeID, e.Leaseholder.Node)
 }
 

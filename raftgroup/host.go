@@ -122,13 +122,13 @@ func NewHost(cfg Config) (*Host, error) {
 }
 
 // Impaired reports whether leaders on this store cannot work, because the log or the state engine does not answer, or because the
-// clock has jumped and no other store has confirmed the time yet.
+// clock is impaired.
 func (h *Host) Impaired() bool {
 	stalled := h.log.Syncing()
 	if h.cfg.StateStalled != nil {
 		stalled = max(stalled, h.cfg.StateStalled())
 	}
-	return stalled > h.cfg.StallTime && stalled > h.starvation() || h.cfg.Clock.Unsure()
+	return stalled > h.cfg.StallTime && stalled > h.starvation() || h.cfg.Clock.Impaired()
 }
 
 func (h *Host) noteSync(took time.Duration, entries int) {
@@ -626,6 +626,13 @@ func (h *Host) StoreAlive(id StoreID) bool {
 func (h *Host) Beat() {
 	if h.liveness != nil {
 		h.liveness.Beat()
+	}
+}
+
+// Notify sends the payload of a heartbeat to a store now.
+func (h *Host) Notify(to StoreID) {
+	if h.liveness != nil && h.cfg.LivenessPayload != nil {
+		_ = h.cfg.Transport.Send(to, transport.Liveness, &storeliveness.Message{Kind: storeliveness.Notice, Payload: h.cfg.LivenessPayload(to)})
 	}
 }
 

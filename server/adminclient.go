@@ -63,13 +63,12 @@ func (n *Node) Admin() *AdminClient {
 // anonymousDialer returns a dialer that belongs to no cluster. It can only call addresses.
 func anonymousDialer(network Network, creds credentials.TransportCredentials) *rpc.Dialer {
 	return rpc.NewDialer(rpc.Config{
-		Clock:          hlc.NewClock(hlc.WallSource, 0),
-		Identity:       func() storage.Identity { return storage.Identity{} },
-		Resolve:        func(keys.NodeID) (string, bool) { return "", false },
-		Dial:           network.Dial,
-		Credentials:    creds,
-		OffsetInterval: -1,
-		CallTimeout:    time.Minute,
+		Clock:       hlc.NewClock(hlc.WallSource, 0),
+		Identity:    func() storage.Identity { return storage.Identity{} },
+		Resolve:     func(keys.NodeID) (string, bool) { return "", false },
+		Dial:        network.Dial,
+		Credentials: creds,
+		CallTimeout: time.Minute,
 	})
 }
 

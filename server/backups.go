@@ -50,7 +50,7 @@ func (g *gateway) registerBackupCalls() {
 func (c *cluster) protected(*kv.RangeDescriptor) hlc.Timestamp {
 	ctx, cancel := context.WithTimeout(c.proc.ctx, 5*time.Second)
 	defer cancel()
-	least, err := liveness.Protected(ctx, c.dist, c.clock.Time().Now())
+	least, err := liveness.Protected(ctx, c.dist, c.clock.Date())
 	if err != nil {
 		c.proc.log.Warn("garbage collection waits, because it cannot read which versions backups and streams still need", "error", err)
 		return 1

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/catchup"
+	"github.com/spanlite/spanlite/server/census"
 	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/locks"
 	"github.com/spanlite/spanlite/server/peer"
@@ -29,8 +30,9 @@ import (
 // A node answers these calls of other nodes and of administrators, besides those of package rpc. Requests and replies are JSON.
 // The comments have the types as "request -> reply".
 const (
-	callInit     = "init"      // -> cluster id
-	callTxnAlive = "txn.alive" // kv.TxnID -> bool
+	callInit     = "init"         // -> cluster id
+	callTxnAlive = "txn.alive"    // kv.TxnID -> bool
+	callSnapshot = "txn.snapshot" // -> hlc.Timestamp
 
 	callUnreadable = "catalog.unreadable" // -> []string
 	callVerify     = "catalog.verify"     // -> sql.Verdict
@@ -144,15 +146,12 @@ func (c *cluster) registerCalls() {
 	handle(calls, callNodeStatus, noRequest(c.Nodes))
 	handle(calls, callRangeList, noRequest(c.listRanges))
 	handle(calls, callWithdrawal, c.witnesses.handleWithdrawal)
-	handle(calls, clock.Call, func(_ context.Context, req clock.Request) (hlc.Timestamp, error) {
-		if req.Clock <= hlc.FromMicros(c.clock.Physical()).Add(c.clock.MaxOffset()) {
-			c.clock.Update(req.Clock)
-		}
-		now := c.clock.Peek()
+	handle(calls, clock.Call, func(context.Context, none) (hlc.Stamp, error) { return c.clock.Stamp(), nil })
+	handle(calls, callSnapshot, func(context.Context, none) (held hlc.Timestamp, _ error) {
 		if g := c.proc.upper.gateway.Load(); g != nil {
-			g.db.NoteSnapshot(min(req.Snapshot, now))
+			held = g.db.HeldSnapshot()
 		}
-		return now, nil
+		return held, nil
 	})
 	handle(calls, upgrade.Call, c.upgrader.HandleVersion)
 	handle(calls, callUpgradeStatus, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return c.upgrader.Versions(ctx, 0) })
@@ -179,6 +178,8 @@ func (g *gateway) registerCalls(d *diagnosis) {
 	handle(calls, callStats, func(_ context.Context, req observe.StatisticsRequest) (observe.Statistics, error) {
 		return g.sql.Observer().Statistics(req), nil
 	})
+	handle(calls, census.CallCount, g.census.Count)
+	handle(calls, census.CallReport, func(context.Context, none) (census.Report, error) { return g.census.Report(), nil })
 	handle(calls, wakeup.Call, func(_ context.Context, req wakeup.Request) (wakeup.Reply, error) {
 		return g.wakeups.Handle(req, g.sql.WakeListeners), nil
 	})

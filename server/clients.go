@@ -89,12 +89,13 @@ func (n *Node) admitClients() {
 		p.wg.Go(func() { p.certs.warn(p.ctx) })
 	}
 	p.spawn(func(ctx context.Context) {
-		n.net.clockKeeper.Watch(ctx, clock.Service{Others: n.cluster.peers.OtherAddrs, Refuse: n.gateway.sql.Refuse, Drain: n.cluster.store.Drain, Undrain: func() {
+		n.net.clockKeeper.Watch(ctx, clock.Service{Refuse: n.gateway.sql.Refuse, Drain: n.cluster.store.Drain, Undrain: func() {
 			if !p.draining.Load() {
 				n.cluster.store.Undrain()
 			}
 		}})
 	})
+	p.spawn(n.gateway.census.Run)
 	p.spawn(n.diagnosis.sampleVitals)
 	p.spawn(func(ctx context.Context) { n.gateway.protectSnapshots(ctx, p.log) })
 	n.pages = newMux(n.readyPages())

@@ -2,11 +2,8 @@ package server
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -29,6 +26,7 @@ var _ host.Cluster = (*gateway)(nil)
 // Nodes returns all nodes, ordered by ID, as this node sees them.
 func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 	var list []NodeInfo
+	clocks := c.time.Status()
 	for _, s := range c.registry.Snapshot() {
 		info := NodeInfo{
 			Node: s.Node, Addr: s.Addr, SQLAddr: s.SQLAddr, HTTPAddr: s.HTTPAddr, Locality: s.Locality.String(),
@@ -36,6 +34,9 @@ func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 			Live: s.Alive, Silent: s.Silent, Capacity: s.Load.CapacityBytes, Available: s.Load.AvailableBytes,
 			Used: s.Load.UsedBytes, Ranges: s.Load.Ranges, Leases: s.Load.Leases, QPS: s.Load.QPS, Load: s.Load.CPU,
 			Start: c.net.roster.Member(s.Node).Start.Number,
+		}
+		if clock := clocks[s.Store]; clock.Synchronized {
+			info.ClockBound, info.ClockError = &clock.Bound, &clock.Error
 		}
 		if s.Node == c.identity.Node {
 			m := c.store.Metrics()
@@ -183,6 +184,9 @@ type NodeInfo struct {
 	QPS       float64 `json:"qps"`
 	// Load is the estimated CPU time of the requests that the node serves as a leaseholder, in ms per second.
 	Load float64 `json:"load"`
+	// ClockBound and ClockError are those of timesync.Status, or nil if the node is not synchronized.
+	ClockBound *time.Duration `json:"clock_bound_ns"`
+	ClockError *time.Duration `json:"clock_error_ns"`
 }
 
 // RangeInfo is a row of spanlite_ranges.
@@ -222,42 +226,6 @@ func (r *RangeInfo) Table() uint32 {
 	return 0
 }
 
-// latestClock implements txn.Config.LatestClock.
-func (g *gateway) latestClock(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
-	if len(g.cluster.registry.Nodes()) <= 1 {
-		return 0, nil
-	}
-	return g.clocks.Latest(ctx, held)
-}
-
-// askClocks implements clock.Rounds.Ask. It ignores a silent node only if the node has no catalog lease, without which it
-// cannot commit. Silence alone proves nothing: this node may be cut off, or may have just started.
-//
-// The registry has each node that can commit. A node calls all holders of catalog leases before it uses its own
-// (schemalock.Manager.Acquired), and two nodes enter each other's registries before their first call (upper.met).
-func (g *gateway) askClocks(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error) {
-	others := g.cluster.peers.Live()
-	if len(others) < len(g.cluster.registry.Nodes())-1 {
-		var err error
-		if others, err = g.catalogUsers(ctx); err != nil {
-			return 0, err
-		}
-	}
-	req := clock.Request{Clock: g.db.Clock().Peek(), Snapshot: held}
-	readings := make([]hlc.Timestamp, len(others))
-	group, ctx := errgroup.WithContext(ctx)
-	for i, to := range others {
-		group.Go(func() (err error) {
-			readings[i], err = peer.Call[hlc.Timestamp](ctx, g.cluster.dialer.Call, to, clock.Call, req)
-			return err
-		})
-	}
-	if err := group.Wait(); err != nil || len(others) == 0 {
-		return 0, err
-	}
-	return slices.Max(readings), nil
-}
-
 // advisoryPatience is how long a gateway must be silent before the advisory locks of its sessions are released. It is longer than
 // for other locks, because no commit verifies advisory locks.
 const advisoryPatience = 5 * time.Second
@@ -286,9 +254,10 @@ func (c *cluster) coordinatorState(t *kv.TxnMeta, lock keys.Key) participant.Coo
 	defer cancel()
 	alive, err := peer.Call[bool](ctx, c.dialer.Call, t.GatewayNode, callTxnAlive, t.ID)
 	if err == nil && !alive {
-		var now hlc.Timestamp
-		now, err = peer.Call[hlc.Timestamp](ctx, c.dialer.Call, t.GatewayNode, clock.Call, clock.Request{})
-		c.clock.Update(now)
+		var now hlc.Stamp
+		if now, err = peer.Call[hlc.Stamp](ctx, c.dialer.Call, t.GatewayNode, clock.Call, none{}); err == nil {
+			err = c.clock.Receive(now)
+		}
 	}
 	if err == nil {
 		return answer(alive)

@@ -40,8 +40,6 @@ const (
 type Config struct {
 	// StoreDir is the folder for the node's data. If it is empty, the store is in memory.
 	StoreDir string
-	// MaxOffset is the largest permitted difference between the clocks of two nodes. Default 250 ms.
-	MaxOffset time.Duration
 
 	// ListenAddr is the address for other nodes and administrators, and SQLAddr that for clients. With "none", the node opens no
 	// socket (embedded mode). HTTPAddr is the address for the console and metrics; if it is empty, there are none.
@@ -167,8 +165,8 @@ type Simulation struct {
 	// like a store in memory.
 	FS      vfs.FS
 	Network Network
-	// ClockSkew returns by how much the machine's clock seems wrong, for timestamps and for SQL functions such as now(). It may be nil.
-	ClockSkew func() time.Duration
+	// Clocks replaces the machine's clocks. Nodes with peers need it in virtual time.
+	Clocks hlc.Machine
 	// Time is a clock that the test moves, also with the SQL function spanlite.advance_clock. All nodes of a cluster must have the
 	// same one.
 	Time *tick.Clock
@@ -185,14 +183,6 @@ type Simulation struct {
 	beforeAccount func()
 	// disk replaces the size and the free space that the store sees, for tests. It may be nil.
 	disk func() (capacity, available int64)
-}
-
-// clockSource returns the machine's clock with its skew.
-func (c *Config) clockSource() hlc.Source {
-	if c.ClockSkew == nil {
-		return hlc.WallSource
-	}
-	return func() int64 { return hlc.WallSource() + c.ClockSkew().Microseconds() }
 }
 
 // registry returns the built-in functions and operators.
@@ -241,7 +231,6 @@ const noSocket = "none"
 
 // withDefaults returns the configuration with defaults filled in.
 func (c Config) withDefaults() Config {
-	c.MaxOffset = cmp.Or(c.MaxOffset, 250*time.Millisecond)
 	if c.Network == nil {
 		c.Network = tcp{}
 	}

@@ -52,7 +52,7 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rig
 		switch {
 		case present == nil || !present.Login || present.Password != role.Password:
 			return backend.None
-		case present.Password != "" && login.Expired(present, c.n.disk.clock.Time().Now()):
+		case present.Password != "" && login.Expired(present, c.n.disk.clock.Date()):
 			return backend.None
 		case now.Rights().IsSuperuser(role.ID):
 			return backend.Act

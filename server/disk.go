@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -59,8 +60,7 @@ func openDisk(p *process) (*disk, error) {
 	if id, ok, _ := engine.Identity(); ok { // identify reports an error
 		p.logs.nameInLog(id.Node)
 	}
-	d.clock = hlc.NewClock(p.cfg.clockSource(), 0)
-	d.clock.KeepSteady()
+	d.clock = hlc.NewNodeClock(cmp.Or(p.cfg.Clocks, hlc.NewMachine()))
 	d.clock.SetTime(p.cfg.Time)
 	if p.folder.onDisk() {
 		p.spawn(p.folder.keepBallast)

@@ -108,7 +108,6 @@ var endPoints = map[string]audience{
 	"call node.report":          administrators,
 	"call node.status":          administrators,
 	"call node.version":         administrators,
-	"call ping":                 administrators,
 	"call range.reclaim":        administrators,
 	"call range.admin":          administrators,
 	"call range.list":           administrators,
@@ -132,6 +131,9 @@ var endPoints = map[string]audience{
 	"call txn.locks":            administrators,
 	"call txn.numbered":         administrators,
 	"call txn.running":          administrators,
+	"call txn.snapshot":         administrators,
+	"call census.count":         administrators,
+	"call census.report":        administrators,
 	"call txn.outcome":          administrators,
 	"call upgrade.finalize":     administrators,
 	"call upgrade.status":       administrators,
@@ -249,7 +251,7 @@ func tryMethods(t *testing.T, n *Node, c caller) {
 
 func tryCalls(t *testing.T, n *Node, c caller) {
 	d := rpc.NewDialer(rpc.Config{
-		Clock: hlc.NewClock(hlc.WallSource, 0), Credentials: credentials.NewTLS(c.tls), OffsetInterval: -1,
+		Clock: hlc.NewClock(hlc.WallSource, 0), Credentials: credentials.NewTLS(c.tls),
 		Identity: func() storage.Identity { return storage.Identity{} },
 		Resolve:  func(keys.NodeID) (string, bool) { return "", false },
 	})

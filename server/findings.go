@@ -17,7 +17,6 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/catchup"
-	"github.com/spanlite/spanlite/server/clock"
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -176,7 +175,7 @@ func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.F
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(parent, factsTimeout)
 	defer cancel()
-	f := doctor.Facts{Nodes: d.nodeFacts(), MaxOffset: p.cfg.MaxOffset, GCTTL: p.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < p.cfg.MaxVersion}
+	f := doctor.Facts{Nodes: d.nodeFacts(), GCTTL: p.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < p.cfg.MaxVersion}
 	if d := d.cluster.store.FirstRange(); d != nil {
 		for _, r := range d.Replicas {
 			if r.Role != kv.Learner {
@@ -221,7 +220,7 @@ func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.F
 	for i, node := range f.Nodes {
 		f.Nodes[i].Behind = behind[node.ID]
 	}
-	f.Now = time.Now()
+	f.Now = d.cluster.clock.Date()
 	return f
 }
 
@@ -253,11 +252,9 @@ func (d *diagnosis) updateNodeFacts(ctx context.Context, old []doctor.Node) []do
 // nodeFacts returns what this node knows about all nodes without asking them.
 func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 	c := d.cluster
-	clocks := map[keys.NodeID]*doctor.Clock{c.identity.Node: {}}
-	for _, o := range c.dialer.Offsets() {
-		if age := time.Duration(c.clock.Wall()-o.AtMicros) * time.Microsecond; age.Abs() <= clock.ClockReadingAge {
-			clocks[o.Node] = &doctor.Clock{Ahead: o.Offset, Error: o.RoundTrip / 2}
-		}
+	clocks := map[keys.StoreID]*doctor.Clock{}
+	for store, status := range c.time.Status() {
+		clocks[store] = new(doctor.Clock(status))
 	}
 	for _, s := range c.registry.Snapshot() {
 		if s.State == liveness.Decommissioned {
@@ -265,7 +262,7 @@ func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 		}
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
-			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Node],
+			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Store],
 			Unfound:       c.net.roster.Unfound(s.Node),
 			DiskFailed:    c.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && c.checkDecommission(s.Store) != nil,
@@ -337,7 +334,7 @@ func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
 		Connections: d.admin.wire.Connections(), MaxConnections: cfg.MaxConnections,
 		SharedFlags: map[string]string{
-			"max-offset": cfg.MaxOffset.String(), "gc-ttl": cfg.GCTTL.String(), "time-until-store-dead": cfg.TimeUntilStoreDead.String(),
+			"gc-ttl": cfg.GCTTL.String(), "time-until-store-dead": cfg.TimeUntilStoreDead.String(),
 			"range-max-bytes": strconv.FormatInt(cfg.RangeMaxBytes, 10),
 		},
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backupjob"
-	"github.com/spanlite/spanlite/server/clock"
+	"github.com/spanlite/spanlite/server/census"
 	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/schemalock"
 	"github.com/spanlite/spanlite/server/wakeup"
@@ -45,7 +45,6 @@ type gateway struct {
 	secrets *secret.Keyring
 	// tempBytes is the limit of the temporary files.
 	tempBytes   int64
-	clocks      *clock.Rounds
 	db          *txn.DB
 	tableWaits  tableWaits
 	schemaLocks *schemalock.Manager
@@ -54,6 +53,7 @@ type gateway struct {
 	jobs        *job.Runner
 	backups     backupjob.Service
 	wakeups     *wakeup.Messenger
+	census      *census.Census
 	sql         *sql.Server
 	auth        *login.Authenticator
 	// metrics are cheap to gather and never wait for other nodes. probed has the others.
@@ -64,6 +64,7 @@ type gateway struct {
 func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, auditLog *audit.Log) (_ *gateway, err error) {
 	p := c.proc
 	g := &gateway{proc: p, cluster: c, audit: auditLog, wakeups: wakeup.New(c.peers), tableWaits: tableWaits{graph: c.graph}}
+	g.census = census.New(c.peers, c.clock, func() census.Counts { return g.sql.LimitedSessions() })
 	if g.secrets, err = c.openSecrets(); err != nil {
 		return nil, err
 	}
@@ -102,9 +103,9 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		DB: g.db, Catalog: g.catalog, Registry: registry, Schema: g.schema, Jobs: g.jobs, Node: c.identity.Node,
 		Memory: p.memory, PostingBytes: p.cfg.SQLMemoryBytes / 16, Scans: c.net.scans, PauseStatistics: p.cfg.PauseJobs,
 		Temp: temp, TempTableBytes: p.cfg.SQLMemoryBytes / 8, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
-		GCTTL: p.cfg.GCTTL, Cluster: g, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
+		GCTTL: p.cfg.GCTTL, Cluster: g, Census: g.census, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
-		BeforeCommit: p.cfg.BeforeCommit, ClockSkew: p.cfg.ClockSkew, Network: network,
+		BeforeCommit: p.cfg.BeforeCommit, Network: network,
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
@@ -112,7 +113,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.backups.Restored = g.sql.Host().Queries.Analyst.Counted
 	g.openMetrics(t, d.admin.wire)
 	g.auth = &login.Authenticator{
-		Time: p.cfg.Time, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil, LDAP: p.cfg.LDAP, OpenID: p.cfg.OpenID,
+		Clock: c.clock, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil, LDAP: p.cfg.LDAP, OpenID: p.cfg.OpenID,
 	}
 	g.schemaLocks.Serve()
 	p.spawn(g.sql.KeepJournals)
@@ -129,10 +130,9 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 // openCatalog opens the transaction layer, and gets the lease on the catalog.
 func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	p, c := g.proc, g.cluster
-	g.clocks = &clock.Rounds{Ask: g.askClocks, Go: p.spawn, Timeout: p.cfg.MaxOffset}
 	// The catalog is loaded before any table of a user is read.
 	rows := &branch.Sender{Next: c.dist, Clock: c.clock, Find: func(table uint32) *branch.Branch { return g.catalog.Snapshot().BranchOf(table) }}
-	g.db = txn.NewDB(txn.Config{Sender: rows, Clock: c.clock, LatestClock: g.latestClock, Node: c.identity.Node, Logger: p.log})
+	g.db = txn.NewDB(txn.Config{Sender: rows, Clock: c.clock, Others: otherSnapshots{c.time, c.peers, c.clock}, Node: c.identity.Node, Logger: p.log})
 	catalogDB := session.CatalogDB(g.db)
 	schemaLocks := schemalock.New(p.ctx, schemalock.Config{
 		Node: c.identity.Node, Clock: c.clock, DB: catalogDB, Logger: p.log, Spawn: p.spawn,

@@ -129,6 +129,7 @@ type admission struct {
 
 // bootstrap makes this node the first one of a new cluster.
 func (j *joiner) bootstrap() (*admission, error) {
+	j.clock.SetAlone()
 	id, err := store.Bootstrap(j.engine, j.clock, j.cfg.ClusterName)
 	if err == nil {
 		err = j.engine.RaiseClusterVersion(j.cfg.MaxVersion)

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/timesync"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/metrics"
@@ -36,7 +37,7 @@ func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
 		},
 		Engine: c.disk.engine, Transport: c.net.transport, Dialer: c.dialer, Nodes: c.registry, Version: c.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
 		TableWaits: &g.tableWaits.times,
-		Memory:     g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, MaxOffset: cfg.MaxOffset,
+		Memory:     g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, Clock: func() timesync.Status { return g.cluster.time.Status()[g.cluster.identity.Store] },
 		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: c.disk.diskWait, Certificates: g.proc.certificateExpiries,
 		CPUWait: func() time.Duration {
 			_, waited := cpuTimes(&cfg.Process)

@@ -84,7 +84,7 @@ func openNetwork(p *process, d *disk) *network {
 
 // introduce lets the other nodes check the store and the clock of this one. A new node gets its identity.
 func (nw *network) introduce(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{nw.resume, nw.openClock, nw.identify} {
+	for _, step := range []func(context.Context) error{nw.resume, nw.identify, nw.openClock} {
 		if err := cmp.Or(step(ctx), ctx.Err()); err != nil {
 			return err
 		}
@@ -100,10 +100,14 @@ func (nw *network) openClock(ctx context.Context) error {
 		return fmt.Errorf("--store=%s: %w", p.folder.dir, err)
 	}
 	nw.clockKeeper = clock.Keeper{
-		Clock: nw.disk.clock, MaxOffset: p.cfg.MaxOffset, FS: p.folder.fs, Dir: p.folder.dir, DiskWatch: &nw.disk.diskWatch, Engine: nw.disk.engine, Dialer: nw.dialer,
-		Log: p.log, Known: known, Joins: len(p.cfg.Join) > 0, WaitFor: p.waitFor, RebuildCommand: p.rebuildCommand,
+		Clock: nw.disk.clock, FS: p.folder.fs, Dir: p.folder.dir, DiskWatch: &nw.disk.diskWatch, Engine: nw.disk.engine, Send: nw.dialer.CallAddr, Log: p.log,
 	}
-	if err := nw.clockKeeper.Open(ctx); err != nil {
+	for _, r := range nw.admitted {
+		if r.Node != nw.identity.Node && r.State != liveness.Decommissioned {
+			known = append(known, r.Addr)
+		}
+	}
+	if err := nw.clockKeeper.Open(ctx, known); err != nil {
 		return err
 	}
 	p.wg.Go(func() {

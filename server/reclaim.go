@@ -52,15 +52,16 @@ func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 	if r.InUse, err = g.awaitDeletions(ctx); err != nil {
 		return r, err
 	}
-	// The first offset includes the last commits of a node whose clock is ahead. After the second, no node takes a snapshot below upTo.
-	upTo := c.clock.Now().Add(g.proc.cfg.MaxOffset - keep)
-	if err := kv.Sleep(ctx, 2*g.proc.cfg.MaxOffset+reclaimPause); err != nil {
+	// The width includes the last commits of a node whose clock is ahead. After the wait, no node takes a snapshot below upTo.
+	width := c.clock.Width()
+	upTo := c.clock.Now().Add(width - keep)
+	if err := kv.Sleep(ctx, width+hlc.MaxWidth+reclaimPause); err != nil {
 		return r, err
 	}
 	if s := g.oldestSnapshot(ctx); s != nil && s.ReadsFrom().Before(upTo.Time()) {
 		upTo, r.HeldBy = hlc.FromMicros(s.ReadsFrom().UnixMicro()).Prev(), fmt.Sprintf("the transaction of the session with the PID %d", s.PID)
 	}
-	protected, err := liveness.Protected(ctx, c.dist, c.clock.Time().Now())
+	protected, err := liveness.Protected(ctx, c.dist, c.clock.Date())
 	if err != nil {
 		return r, err
 	}
@@ -93,7 +94,7 @@ func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 // It reports whether some jobs have not ended in time.
 func (g *gateway) awaitDeletions(ctx context.Context) (left bool, err error) {
 	const patience, pause = 10 * time.Second, 100 * time.Millisecond
-	start := g.cluster.clock.Now().Add(g.proc.cfg.MaxOffset)
+	start := g.cluster.clock.Now().Add(g.cluster.clock.Width())
 	for range patience / pause {
 		jobs, err := g.schema.Queue.SchemaChanges(ctx)
 		if err != nil {
@@ -111,7 +112,7 @@ func (g *gateway) awaitDeletions(ctx context.Context) (left bool, err error) {
 
 // oldestSnapshot returns the session of the cluster with the oldest protected snapshot, or nil. It skips nodes that do not answer.
 func (g *gateway) oldestSnapshot(ctx context.Context) *observe.Activity {
-	return retention.Oldest(fromAll(ctx, g.cluster, g.sql.Activities(), callSessions, none{}), g.cluster.clock.Time().Now().Add(-g.snapshotAgeMax()))
+	return retention.Oldest(fromAll(ctx, g.cluster, g.sql.Activities(), callSessions, none{}), g.cluster.clock.Date().Add(-g.snapshotAgeMax()))
 }
 
 // snapshotAgeMax returns the setting spanlite.max_snapshot_age.
@@ -123,7 +124,7 @@ func (g *gateway) snapshotAgeMax() time.Duration {
 // protectSnapshots keeps the versions that the transactions of this node can read, until ctx ends.
 func (g *gateway) protectSnapshots(ctx context.Context, log *slog.Logger) {
 	p := retention.Protector{
-		Node: g.cluster.identity.Node, Sender: g.cluster.dist, TTL: g.proc.cfg.GCTTL, Sessions: g.sql.Activities, AgeMax: g.snapshotAgeMax, Now: g.proc.cfg.Time.Now,
+		Node: g.cluster.identity.Node, Sender: g.cluster.dist, TTL: g.proc.cfg.GCTTL, Sessions: g.sql.Activities, AgeMax: g.snapshotAgeMax, Now: g.cluster.clock.Date,
 	}
 	p.Run(ctx, func(err error) {
 		log.Info("the old versions that open transactions need cannot be protected now; the node tries again", "error", err)

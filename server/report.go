@@ -65,7 +65,7 @@ func (p *process) effectiveFlags() map[string]string {
 	flags := maps.Clone(cfg.Flags)
 	for name, value := range map[string]any{
 		"cache": cfg.CacheBytes, "max-sql-memory": cfg.SQLMemoryBytes, "max-temp-storage": tempBytes,
-		"max-connections": cfg.MaxConnections, "range-max-bytes": cfg.RangeMaxBytes, "gc-ttl": cfg.GCTTL, "max-offset": cfg.MaxOffset,
+		"max-connections": cfg.MaxConnections, "range-max-bytes": cfg.RangeMaxBytes, "gc-ttl": cfg.GCTTL,
 		"time-until-store-dead": cfg.TimeUntilStoreDead, "drain-timeout": cfg.DrainTimeout, "advertise-addr": p.sockets.advertised(),
 	} {
 		if _, ok := flags[name]; ok {

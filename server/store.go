@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
+	"github.com/spanlite/spanlite/kv/timesync"
 	"github.com/spanlite/spanlite/raftgroup"
 	"github.com/spanlite/spanlite/server/clusterwatch"
 	"github.com/spanlite/spanlite/server/events"
@@ -41,6 +42,7 @@ type cluster struct {
 
 	identity storage.Identity
 	clock    *hlc.Clock
+	time     *timesync.Synchronizer
 	dialer   *rpc.Dialer
 	registry *liveness.Registry
 	peers    *peer.Set
@@ -64,6 +66,7 @@ type cluster struct {
 func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	p := nw.proc
 	c := &cluster{proc: p, disk: nw.disk, net: nw, identity: nw.identity, clock: nw.disk.clock, dialer: nw.dialer}
+	c.time = newSynchronizer(c)
 	c.registry, err = liveness.NewRegistry(liveness.Config{
 		Self: c.identity.Node, Clock: c.clock, Engine: c.disk.engine, Changed: c.nodesChanged, Heard: nw.roster.Heard,
 	})
@@ -77,7 +80,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 			c.registry.Observe(&liveness.Gossip{Record: r})
 		}
 	}
-	c.nodesChanged() // sets the clock's maximum offset before the store is opened
+	c.nodesChanged() // the clock must not be alone when the store is opened
 	spanAfter := 0
 	if p.cfg.FS != nil {
 		spanAfter = 1 // tests have little data
@@ -94,7 +97,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	if disk == nil && !inMemory {
 		disk = func() (capacity, available int64) { return diskSpace(p.folder.dir) }
 	}
-	c.retention.TTL, c.retention.Now = p.cfg.GCTTL, p.cfg.Time.Now
+	c.retention.TTL, c.retention.Now = p.cfg.GCTTL, c.clock.Date
 	c.store, err = store.Open(store.Config{
 		Engine: c.disk.engine, Clock: c.clock, Raft: c.raftConfig(inMemory), Registry: c.registry, Record: nw.record(), Mark: nw.clockKeeper.Mark,
 		NewParticipant: participant.Factory(participant.Config{
@@ -144,15 +147,19 @@ func (c *cluster) start() error {
 	c.registry.Seed(c.net.roster.Records()) // from now on, upper.met does this
 	c.registerCalls()
 	c.net.service.SetStore(c.backend)
-	return c.store.Start(store.Cluster{Sender: c.dist, Learn: c.dist.Learn, Peers: c.dialer})
+	if err := c.store.Start(store.Cluster{Sender: c.dist, Learn: c.dist.Learn, Peers: c.dialer}); err != nil {
+		return err
+	}
+	c.proc.spawn(c.time.Run)
+	return nil
 }
 
 func (c *cluster) raftConfig(inMemory bool) raftgroup.Config {
 	f := &c.proc.folder
 	raft := raftgroup.Config{
 		FS: f.fs, Dir: f.fs.PathJoin(f.dir, "log"), SnapshotDir: f.fs.PathJoin(f.dir, "snapshots"), Metrics: c.raftMetrics,
-		Timing: raftgroup.Timing{SupportDuration: supportDuration(c.proc.cfg.MaxOffset), SupportInterval: supportInterval},
-		Events: c.raftEvents(),
+		Timing: raftgroup.Timing{SupportDuration: supportDuration, SupportInterval: supportInterval},
+		Events: c.raftEvents(), LivenessPayload: c.time.Reading, OnLivenessPayload: c.time.Receive,
 	}
 	if inMemory {
 		raft.SegmentSize, raft.CacheBytes = 1<<20, 2<<20
@@ -179,7 +186,7 @@ func (c *cluster) nodesChanged() {
 		return
 	}
 	if len(c.registry.Nodes()) > 1 {
-		c.clock.SetMaxOffset(c.proc.cfg.MaxOffset)
+		c.time.Share()
 	}
 	if c.store != nil {
 		c.store.ClusterChanged()
@@ -194,7 +201,11 @@ func (c *cluster) nodesChanged() {
 func (c *cluster) joinCluster(ctx context.Context) error {
 	c.proc.waitFor("The node waits for the rest of its cluster: most of the nodes have to run.")
 	for {
-		err := c.registry.Register(ctx, c.dist, c.net.record())
+		rec := c.net.record()
+		err := c.registry.Register(ctx, c.dist, rec)
+		if err == nil && c.clock.Physical()-rec.StartedMicros > time.Minute.Microseconds() {
+			continue // the whole cluster was down, and has only now found the time
+		}
 		if err == nil {
 			break
 		}
@@ -224,12 +235,8 @@ func isEssentialKey(k keys.Key) bool {
 	return isCatalogKey(k) || journal.Contains(k) && journal.OnlyRemoves(k)
 }
 
-// supportDuration returns how long a store's promise of support lasts (raftgroup.Config). A lease lasts as long, but it is not
-// used during its last maxOffset (package replica, "Real time").
-func supportDuration(maxOffset time.Duration) time.Duration {
-	return max(1200*time.Millisecond, 950*time.Millisecond+maxOffset)
-}
-
-// supportInterval is the time between two renewals of support. It does not depend on maxOffset, so the usable time of a lease is
-// always the same.
-const supportInterval = 200 * time.Millisecond
+// A store's promise of support lasts for supportDuration, and is renewed after supportInterval. Package timesync relies on both.
+const (
+	supportDuration = 1200 * time.Millisecond
+	supportInterval = 200 * time.Millisecond
+)

@@ -57,7 +57,7 @@ func (c *cluster) raftEvents() raftgroup.EventListener {
 		SupportWithdrawn: func(s keys.StoreID, _ uint64) {
 			cause := " has missed its heartbeats"
 			if p.upper.cluster.Load() != nil && c.store.Host().Liveness().StoreImpaired(s) {
-				cause = " reports a hanging disk or a jump of its clock"
+				cause = " reports a hanging disk or a faulty clock"
 			}
 			p.log.Info(c.withNodeNames(s) + cause + ", so other nodes take over its leases")
 			c.dialer.Suspect()

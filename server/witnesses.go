@@ -72,18 +72,15 @@ type withdrawal struct {
 // withdrawalReply says whether the support has ended. It also has the clock of the answering node, read after the check. This
 // clock is past all promises of the store.
 type withdrawalReply struct {
-	Over bool          `json:"over"`
-	Now  hlc.Timestamp `json:"now"`
+	Over bool      `json:"over"`
+	Now  hlc.Stamp `json:"now"`
 }
 
 // handleWithdrawal answers for this node's store.
 func (w *witnesses) handleWithdrawal(_ context.Context, req withdrawal) (withdrawalReply, error) {
 	over := w.store.Host().Liveness().Withdrew(req.Store, req.Epoch)
-	return withdrawalReply{Over: over, Now: w.clock.Now()}, nil
+	return withdrawalReply{Over: over, Now: w.clock.Stamp()}, nil
 }
-
-// clockJumpMax is the largest accepted lead of another node's clock, as in kv/rpc.
-const clockJumpMax = 10 * time.Second
 
 // witnessTimeout limits the request to one witness.
 const witnessTimeout = 500 * time.Millisecond
@@ -109,10 +106,9 @@ func (w *witnesses) Withdrawn(ctx context.Context, node keys.NodeID, quorum int,
 			} else if at, known := w.peers.Registry.StoreNode(v.Store); known {
 				reply, err = peer.Call[withdrawalReply](ctx, w.peers.Send, at, callWithdrawal, req)
 			}
-			if err != nil || !reply.Over || reply.Now > w.clock.Peek().Add(clockJumpMax) {
+			if err != nil || !reply.Over || w.clock.Receive(reply.Now) != nil {
 				return
 			}
-			w.clock.Update(reply.Now)
 			mu.Lock()
 			defer mu.Unlock()
 			left--

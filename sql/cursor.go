@@ -65,7 +65,7 @@ type cursor struct {
 
 // newCursor returns a cursor for the remaining rows of run, which may be nil.
 func (ps *portals) newCursor(run *exec.Cursor, mem *memory.Account) *cursor {
-	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Node.Time.Now(), opener: ps.state.Frame, state: ps.state}
+	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), opener: ps.state.Frame, state: ps.state}
 	if t := ps.state.Txn.KV; t != nil {
 		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
 	}
@@ -108,7 +108,10 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 	if err != nil {
 		return err
 	}
-	_ = ps.state.Txn.KV.Settle(ps.state.Ctx, txn.ForLaterOutput) // the client gets the first rows early, so later reads must not restart the statement
+	// Later reads can neither restart the statement nor see later commits.
+	if err := ps.state.Txn.KV.Settle(ps.state.Ctx, txn.ForOutput); err != nil {
+		return err
+	}
 	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, query.OpenOptions{})
 	if err != nil {
 		return err

@@ -253,7 +253,7 @@ func (s *Session) BeforeOutput() error {
 	return s.state.Txn.KV.Settle(s.state.Ctx, txn.ForOutput)
 }
 
-// OutputIsCostly reports whether BeforeOutput would have to ask other nodes.
+// OutputIsCostly reports whether BeforeOutput would have to wait.
 func (s *Session) OutputIsCostly() bool {
 	return s.state.Txn.KV.HasClaims() || !s.readsNoTables() && !s.state.Txn.KV.Settled()
 }

@@ -138,7 +138,6 @@ type routineTransaction struct {
 }
 
 func (h routineTransaction) NoteQuery()                           { h.state.Txn.Queried = true }
-func (h routineTransaction) SettleNext()                          { _ = h.state.Txn.KV.Settle(h.state.Ctx, txn.ForLaterOutput) }
 func (h routineTransaction) KeepSnapshot(reads bool) (end func()) { return h.state.KeepSnapshot(reads) }
 
 func (h routineTransaction) Begin() (routine.Subtransaction, error) {
@@ -174,6 +173,12 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 	})
 }
 
+func (h routineTransaction) Settle(now bool) {
+	if t := h.state.Txn.KV; !now || t.Settle(h.state.Ctx, txn.ForOutput) != nil {
+		_ = t.Settle(h.state.Ctx, txn.ForLaterOutput) // the first read reports an error
+	}
+}
+
 func (h routineTransaction) MayEnd(commit bool) error {
 	verb := "roll back"
 	if commit {
@@ -205,7 +210,7 @@ func (h routineTransaction) End(commit, chain bool) error {
 		return err
 	}
 	if chain {
-		s.Txn.Started = s.Node.Time.Now()
+		s.Txn.Start(s.Eval.Clock)
 	} else {
 		s.StartModes()
 	}

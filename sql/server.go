@@ -75,6 +75,7 @@ type Config struct {
 	Settings map[string]string
 	// Cluster asks the other nodes.
 	Cluster host.Cluster
+	Census  Census
 	// Network carries statements to the nodes of their tables.
 	Network remote.Network
 	Logger  *slog.Logger
@@ -89,8 +90,6 @@ type Config struct {
 	// Tracer records distributed traces. It may be nil.
 	Tracer       observe.Tracer
 	BeforeCommit CommitHook
-	// ClockSkew is added to the time that SQL functions show, for tests. It may be nil.
-	ClockSkew func() time.Duration
 	// PauseStatistics keeps the node from collecting statistics in the background, which evaluates indexed expressions.
 	PauseStatistics bool
 }
@@ -147,7 +146,7 @@ func NewServer(cfg Config) *Server {
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
 		TempMemory: temporary.Budget{Bytes: cfg.TempTableBytes}, TempIDs: catalog.NewTempIDs(cfg.Node),
-		Time: cfg.DB.Clock().Time(), ClockSkew: cfg.ClockSkew,
+		Time: cfg.DB.Clock().Time(), Clock: cfg.DB.Clock(),
 		AwaitSerializable: cfg.AwaitSerializable,
 	}
 	statistics := stats.NewCache()

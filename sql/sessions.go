@@ -2,8 +2,10 @@ package sql
 
 import (
 	"context"
+	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -74,6 +76,45 @@ func (srv *Server) removeSession(s *Session) {
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	delete(srv.mu.sessions, s.state.ID)
+	srv.noteLimits(s)
+}
+
+// Census counts the sessions of roles and databases with a CONNECTION LIMIT in the cluster.
+type Census interface {
+	// Others returns the sessions that the other nodes have for roles and databases, which are given with their versions.
+	Others(ctx context.Context, limited map[catalog.ID]uint32) map[catalog.ID]int32
+	// Changed says that such a session has begun, has ended or was refused.
+	Changed()
+}
+
+// limitsOf yields the IDs and versions of the role and the database of a session, if they have a CONNECTION LIMIT.
+func limitsOf(s *session.State) iter.Seq2[catalog.ID, uint32] {
+	return func(yield func(catalog.ID, uint32) bool) {
+		snapshot := s.Node.Catalog.Snapshot()
+		if role, ok := snapshot.ByID(s.LoginUserID).(*catalog.Role); ok && role.ConnLimit >= 0 && !yield(role.ID, role.Version) {
+			return
+		}
+		if db, ok := snapshot.ByID(s.Database).(*catalog.Database); ok && db.ConnLimit >= 0 {
+			yield(db.ID, db.Version)
+		}
+	}
+}
+
+func (srv *Server) noteLimits(s *Session) {
+	for range limitsOf(s.state) {
+		srv.cfg.Census.Changed()
+	}
+}
+
+// LimitedSessions counts the sessions of the roles and databases that have a CONNECTION LIMIT.
+func (srv *Server) LimitedSessions() map[catalog.ID]int32 {
+	counts := map[catalog.ID]int32{}
+	srv.eachSession(func(s *Session) {
+		for id := range limitsOf(s.state) {
+			counts[id]++
+		}
+	})
+	return counts
 }
 
 // Activities returns what the open sessions are doing.
@@ -127,28 +168,34 @@ var errHeapOverflow = &sqlstate.Error{
 // reservedConnections is the number of sessions of a node that are reserved for superusers (superuser_reserved_connections).
 const reservedConnections = 3
 
-// admit adds a session to those of the node, unless a connection limit forbids it. Sessions that are refused never count.
+// admit adds a session to those of the node, unless a connection limit forbids it. A refused session counts only until the next report to the cluster.
 //
-// CONNECTION LIMIT of the role and database applies to the sessions on all nodes that answer. Only the node's own limit applies
+// CONNECTION LIMIT of the role and database applies to the sessions on all live nodes. Only the node's own limit applies
 // to superusers.
 func (srv *Server) admit(s *Session) error {
 	coll := s.state.Catalog()
 	role, _ := coll.ByID(s.state.LoginUserID).(*catalog.Role)
 	db, _ := coll.ByID(s.state.Database).(*catalog.Database)
-	ordinary := role != nil && db != nil && !role.Superuser
-	counted := ordinary && (role.ConnLimit >= 0 || db.ConnLimit >= 0)
-	var ofRole, ofDatabase int32 // sessions on other nodes
-	if counted {
-		for _, a := range srv.cfg.Cluster.Sessions(s.state.Ctx) {
-			if a.UserID == role.ID {
-				ofRole++
-			}
-			if a.DatabaseID == db.ID {
-				ofDatabase++
-			}
+	limited := maps.Collect(limitsOf(s.state))
+	defer srv.noteLimits(s)
+	for again := false; ; again = true {
+		var others map[catalog.ID]int32
+		if len(limited) > 0 && role != nil && !role.Superuser {
+			others = srv.cfg.Census.Others(s.state.Ctx, limited)
+		}
+		err := srv.admitBeside(s, role, db, others)
+		if err == nil || again || len(others) == 0 || kv.Sleep(s.state.Ctx, logOutDelay) != nil {
+			return err
 		}
 	}
+}
 
+// logOutDelay is the time in which another node reports a session that its client has just closed.
+const logOutDelay = 50 * time.Millisecond
+
+// admitBeside is admit with the result of Census.Others.
+func (srv *Server) admitBeside(s *Session, role *catalog.Role, db *catalog.Database, others map[catalog.ID]int32) error {
+	ordinary := role != nil && db != nil && !role.Superuser
 	srv.mu.Lock()
 	defer srv.mu.Unlock()
 	if ordinary && heaplimit.Overflowed() {
@@ -164,9 +211,8 @@ func (srv *Server) admit(s *Session) error {
 	if ordinary && limit > 0 && sessions > max(1, limit-reservedConnections) {
 		return sqlstate.New(sqlstate.TooManyConnections, "remaining connection slots are reserved for non-replication superuser connections")
 	}
-	if counted || ordinary && crowded {
-		here := 1
-		ofDatabase++
+	if ordinary && (crowded || role.ConnLimit >= 0 || db.ConnLimit >= 0) {
+		here, ofRole, ofDatabase := 1, others[role.ID], others[db.ID]+1
 		for _, o := range srv.mu.sessions {
 			if o.state.LoginUserID == role.ID {
 				here++

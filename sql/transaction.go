@@ -98,7 +98,7 @@ func (b *block) rollbackStatement(chain bool) (session.Tag, error) {
 func (b *block) chain(chain bool) {
 	if chain {
 		b.state.Txn.Block = session.BlockOpen
-		b.state.Txn.Started = b.state.Node.Time.Now()
+		b.state.Txn.Start(b.state.Eval.Clock)
 		b.state.Txn.Statements, b.state.Txn.Queried = 0, false
 	}
 }
@@ -557,7 +557,7 @@ func (b *block) importSnapshot(st *ast.SetTransaction) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot).
 			WithDetail("No open transaction has exported this snapshot.")
 	}
-	if err := b.state.WaitUntil(ts); err != nil {
+	if err := b.state.Node.DB.Clock().WaitUntil(b.state.Ctx, ts); err != nil {
 		return err
 	}
 	return b.state.OpenPast(ts, false)

@@ -22,12 +22,11 @@ import (
 type Config struct {
 	// Sender executes batches. In a node, this is a dist.Sender. Required.
 	Sender kv.Sender
-	// Clock is the node's clock. Required. Its MaxOffset determines the uncertainty interval of reads.
+	// Clock is the node's clock. Required.
 	Clock *hlc.Clock
-	// LatestClock asks all other nodes that may serve clients for the time on their clocks, and returns the latest one. Each of them
-	// first moves its clock to that of this node, and calls NoteSnapshot with held. LatestClock is nil if there are no other nodes.
-	LatestClock func(ctx context.Context, held hlc.Timestamp) (hlc.Timestamp, error)
-	Node        keys.NodeID
+	// Others is nil if there can be no other nodes.
+	Others OtherSnapshots
+	Node   keys.NodeID
 	// BufferBytesMax is the size of a write buffer above which its writes become intents before the commit. Default 16 MB.
 	BufferBytesMax int64
 	// IntentsMax is the maximum number of single keys in the list of intents that a transaction keeps, to resolve them at its
@@ -57,10 +56,8 @@ type DB struct {
 	registry  registry
 	numbering numbering
 	metrics   Metrics
-	// heldSnapshot is the latest timestamp that was passed to NoteSnapshot.
+	// heldSnapshot is the result of HeldSnapshot.
 	heldSnapshot atomic.Uint64
-	// askClocksAfter is the timestamp until which SERIALIZABLE does not read the clocks of other nodes, because one has not answered.
-	askClocksAfter atomic.Uint64
 }
 
 // Metrics has counters. They can be read at any time.

@@ -27,9 +27,9 @@ type Delegation struct {
 	certainty certainty
 	// observed is the clock of the delegate's node after the snapshot was taken, or zero (kv.Observations).
 	observed hlc.Timestamp
-	// floor is Txn.floor, and held is DB.heldSnapshot.
-	floor, held hlc.Timestamp
-	number      Number
+	// floor is Txn.floor.
+	floor  hlc.Timestamp
+	number Number
 	// undoable says that the gateway has a savepoint.
 	undoable bool
 	reads    readSet
@@ -92,7 +92,7 @@ func (d *Delegation) Export(t *Txn, node keys.NodeID, role Role) {
 	}
 	*d = Delegation{
 		role: role, meta: t.meta, binding: t.snapshot.binding, certainty: t.snapshot.certainty, observed: t.snapshot.observed.Get(node),
-		floor: hlc.Timestamp(t.floor.Load()), held: hlc.Timestamp(t.db.heldSnapshot.Load()), number: t.entry.number, undoable: len(t.savepoints) > 0,
+		floor: hlc.Timestamp(t.floor.Load()), number: t.entry.number, undoable: len(t.savepoints) > 0,
 	}
 	if n := t.buf.len(); n > 0 {
 		d.writes = slices.AppendSeq(make([]bufferedWrite, 0, n), t.buf.all)
@@ -113,7 +113,6 @@ func (d *Delegation) Begin(db *DB, opts Options, refuse func() error) *Txn {
 	t.snapshot.observed.Reset(cmp.Or(d.observed, db.Now()))
 	t.floor.Store(uint64(d.floor))
 	t.reads.assign(&d.reads)
-	db.NoteSnapshot(d.held)
 	for _, w := range d.writes {
 		t.buf.adopt(w, nil)
 	}
@@ -203,7 +202,7 @@ func (d *Delegation) Discard(ctx context.Context, t *Txn, spans []keys.Span) {
 func (d *Delegation) Code(c *kv.Coder) {
 	c.TxnMeta(&d.meta)
 	kv.CodeInts(c, (*uint8)(&d.role), (*uint8)(&d.binding), (*uint8)(&d.certainty))
-	kv.CodeInts(c, &d.observed, &d.floor, &d.held)
+	kv.CodeInts(c, &d.observed, &d.floor)
 	kv.CodeInts(c, &d.number)
 	kv.CodeInts(c, &d.written)
 	c.Bools(&d.undoable)

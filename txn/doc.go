@@ -51,10 +51,10 @@
 //
 //	open ── ForLaterOutput; an uncertain read has failed ──> due
 //	  │                                                       │ the first read
-//	  └── ForOutput, ForTimestamp ──> settled <───────────────┘
-//	                                     └── ForStatements ──> held
+//	  └── ForOutput, ForTimestamp, ForOrder ──> settled <─────┘
+//	                                               └── ForStatements ──> held
 //
-// A new snapshot is open again, unless settling is due.
+// A new snapshot is open again, unless settling is due. To settle is to wait (kv/timesync/DESIGN.md).
 //
 // A commit takes the present time if it can, so that no earlier snapshot sees it (realtime.go).
 //

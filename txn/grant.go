@@ -131,7 +131,6 @@ func (g *Grant) Revoke(ctx context.Context, t *Txn) (memo []byte, committed bool
 		return out.record.Memo, true, nil
 	}
 	// The delegate may still commit, and its locks are void once t has ended.
-	time.Sleep(g.Until.Sub(t.db.cfg.Clock.Now()))
-	t.db.cfg.Clock.Update(g.Until)
+	t.db.cfg.Clock.Pass(g.Until)
 	return nil, false, t.committer.commitFailed(&kv.AmbiguousError{Cause: errGrantLost})
 }

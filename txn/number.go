@@ -110,7 +110,11 @@ func (t *Txn) Announce() Number {
 		t.db.registry.add(t)
 		t.entry.announced = true
 		// A snapshot that begins after the transaction's end must cover the number.
-		t.db.cfg.Clock.Update(t.entry.number.Time())
+		if clock := t.db.cfg.Clock; clock.Alone() {
+			clock.Update(t.entry.number.Time())
+		} else {
+			clock.Pass(t.entry.number.Time())
+		}
 	}
 	return t.entry.number
 }

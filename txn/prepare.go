@@ -164,7 +164,11 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	if commit {
 		j.status = kv.TxnCommitted
 		// Earlier snapshots must not see the commit (realtime.go). A SERIALIZABLE transaction whose reads have changed cannot move.
-		if now := db.cfg.Clock.Now(); rec.Txn.Isolation != kv.Serializable {
+		now, err := db.cfg.Clock.CommitTime(ctx)
+		if err != nil {
+			return err
+		}
+		if rec.Txn.Isolation != kv.Serializable {
 			j.meta.WriteTS = max(j.meta.WriteTS, now)
 		} else if _, err := kv.MovePrepared(ctx, db.cfg.Sender, rec, now); err != nil && ctx.Err() != nil {
 			return err

@@ -99,7 +99,7 @@ func (r *reading) sendNow(ctx context.Context, b *kv.Batch) error {
 		}
 	}
 	if t.snapshot.certainty == due && r.at.own == nil && t.reads.empty() {
-		if err := t.Settle(ctx, ForOutput); err != nil {
+		if err := t.Settle(ctx, ForOrder); err != nil {
 			return err
 		}
 	}

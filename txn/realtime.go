@@ -3,10 +3,12 @@ package txn
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -15,7 +17,7 @@ import (
 // The timestamp cache only protects keys that the snapshot has already read. For all other keys, a later commit needs a later
 // timestamp. Two rules provide it:
 //
-//   - A transaction that keeps its snapshot first moves the clocks of all nodes to it (ForStatements).
+//   - A transaction that keeps its snapshot first waits until the clocks of all nodes have passed it (hold).
 //   - A commit takes the present time of its node (approachPresent).
 //
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
@@ -28,32 +30,46 @@ import (
 // committed before a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner,
 // "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012, section 3.3).
 
-// askClocksPause is the time for which SERIALIZABLE does not ask for the clocks after a node has not answered.
-const askClocksPause = time.Second
-
-// askClocksBriefly calls Config.LatestClock, and reports whether all nodes have answered within a quarter of the maximum clock offset.
-func (db *DB) askClocksBriefly(ctx context.Context, held hlc.Timestamp) (latest hlc.Timestamp, ok bool) {
-	if db.cfg.LatestClock == nil {
-		return 0, true
-	}
-	callCtx, cancel := context.WithTimeout(ctx, db.cfg.Clock.MaxOffset()/4)
-	defer cancel()
-	latest, err := db.cfg.LatestClock(callCtx, held)
-	if err != nil && ctx.Err() == nil {
-		db.askClocksAfter.Store(uint64(db.cfg.Clock.Now().Add(askClocksPause)))
-	}
-	return latest, err == nil
+// OtherSnapshots lets a commit in the past find the snapshots of REPEATABLE READ on other nodes.
+type OtherSnapshots interface {
+	// Announce precedes each such snapshot of this node.
+	Announce(ctx context.Context)
+	// Latest returns the highest DB.HeldSnapshot of the other nodes, or hlc.Max if it is unknown. It may ignore those below from.
+	Latest(ctx context.Context, from hlc.Timestamp) hlc.Timestamp
 }
 
-// NoteSnapshot makes the transactions of this node commit above ts from now on. The node's clock must have reached ts.
-func (db *DB) NoteSnapshot(ts hlc.Timestamp) {
-	for {
-		old := db.heldSnapshot.Load()
-		if old >= uint64(ts) || db.heldSnapshot.CompareAndSwap(old, uint64(ts)) {
-			return
-		}
+// nearWaitMax is the longest wait for other clocks, except at REPEATABLE READ. The guarantees of the other levels do not need this wait, but
+// PostgreSQL's snapshots never see a later commit.
+const nearWaitMax = 10 * time.Millisecond
+
+// hold does the work of ForStatements.
+func (t *Txn) hold(ctx context.Context) error {
+	db := t.db
+	if t.meta.Isolation != kv.RepeatableRead {
+		return t.awaitClocks(ctx, nearWaitMax)
 	}
+	if db.cfg.Others != nil {
+		db.cfg.Others.Announce(ctx)
+	}
+	err := t.awaitClocks(ctx, math.MaxInt64)
+	for old := db.heldSnapshot.Load(); old < uint64(t.meta.ReadTS) && !db.heldSnapshot.CompareAndSwap(old, uint64(t.meta.ReadTS)); {
+		old = db.heldSnapshot.Load()
+	}
+	return err
 }
+
+// awaitClocks ends the uncertainty of the snapshot. Then it waits until all nodes commit above it, unless this takes more than waitMax.
+func (t *Txn) awaitClocks(ctx context.Context, waitMax time.Duration) error {
+	err := t.endUncertainty(ctx)
+	clock := t.db.cfg.Clock
+	if wait := clock.SnapshotWait(); err == nil && 0 < wait && wait <= waitMax && !invariant.Mutated(invariant.SkipSnapshotWait) {
+		return clock.WaitUntil(ctx, t.meta.ReadTS.Add(wait))
+	}
+	return err
+}
+
+// HeldSnapshot returns the timestamp of this node's latest snapshot of REPEATABLE READ.
+func (db *DB) HeldSnapshot() hlc.Timestamp { return hlc.Timestamp(db.heldSnapshot.Load()) }
 
 // approachesMax limits the timestamps that approachPresent tries. Each attempt finds one change, but not necessarily the first.
 const approachesMax = 3
@@ -62,12 +78,18 @@ const approachesMax = 3
 // It neither waits for other transactions nor moves them, unless a snapshot of REPEATABLE READ requires a later timestamp.
 func (m *committer) approachPresent(ctx context.Context) error {
 	t := m.txn
-	held := hlc.Timestamp(t.db.heldSnapshot.Load())
-	to := t.db.cfg.Clock.Now()
-	if t.meta.Isolation != kv.Serializable {
-		t.meta.WriteTS = max(t.meta.WriteTS, to)
-		return nil
+	if t.meta.Isolation == kv.Serializable && t.opts.ForClient { // most statements have done this
+		if err := t.endUncertainty(ctx); err != nil {
+			return err
+		}
 	}
+	held := t.db.HeldSnapshot()
+	now, err := t.db.cfg.Clock.CommitTime(ctx)
+	if err != nil || t.meta.Isolation != kv.Serializable {
+		t.meta.WriteTS = max(t.meta.WriteTS, now)
+		return err
+	}
+	to := now
 	others, written := divideReads(t.readSpans(), &t.buf, t.locks.keys, t.meta.ReadTS)
 	for i := 0; i < approachesMax && to > max(t.meta.ReadTS, t.meta.WriteTS); i++ {
 		// After a refresh, no write of its keys can go below its timestamp, not even one of this transaction. So the written
@@ -88,6 +110,9 @@ func (m *committer) approachPresent(ctx context.Context) error {
 			return err
 		}
 		to = max(min(to, retry.Conflict.Since), t.meta.ReadTS).Prev()
+	}
+	if to < now && t.db.cfg.Others != nil {
+		held = max(held, min(now, t.db.cfg.Others.Latest(ctx, t.meta.ReadTS)))
 	}
 	if held >= t.meta.ReadTS {
 		return t.moveTo(ctx, held.Next(), kv.RetryPushed, kv.Conflict{})

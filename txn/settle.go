@@ -2,10 +2,10 @@ package txn
 
 import (
 	"context"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 )
 
 // snapshotState is the state of the transaction's own snapshot, which is at ReadTS. doc.go draws the transitions.
@@ -84,9 +84,11 @@ func (t *Txn) KeepsSnapshot() bool {
 type Purpose uint8
 
 const (
-	// ForOutput precedes the first rows for the client, because a statement cannot restart after them. SERIALIZABLE needs nothing.
+	// ForOutput precedes the first rows for the client, because a statement cannot restart after them.
 	ForOutput Purpose = iota
-	// ForLaterOutput is like ForOutput, but leaves the work to the first read of this or the next snapshot. It cannot fail.
+	// ForOrder only puts the snapshot above all transactions that have ended. SERIALIZABLE needs this to be strict.
+	ForOrder
+	// ForLaterOutput is like ForOrder, but leaves the work to the first read of this or the next snapshot. It cannot fail.
 	ForLaterOutput
 	// ForStatements prepares the snapshot for several statements. It then has all earlier commits, and no later one (realtime.go).
 	// READ COMMITTED and snapshots in the past need nothing.
@@ -98,25 +100,24 @@ const (
 // Settle ends the uncertainty of the snapshot, as far as the purpose needs it. Then no read fails because a value may have been
 // written before the snapshot.
 //
-// For this, Settle may move the snapshot to the latest time of all clocks. If an earlier read is not valid there, it returns an
-// error for which NeedsNewSnapshot is true.
-//
-// The latest clock is late enough. Before a client learns of a commit, the clock of its node has reached the commit's timestamp.
-// So no commit that ended before the clocks were read has a later timestamp than the latest of them.
+// For this, Settle waits until the end of the uncertainty interval has passed, and moves the snapshot there. It asks no other node for
+// the time. If an earlier read is not valid at the new snapshot, it returns an error for which NeedsNewSnapshot is true.
 func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
 	switch s := &t.snapshot; {
 	case t.status != statusOpen:
 	case why == ForLaterOutput:
 		s.certainty = max(s.certainty, due)
-	case why == ForOutput:
+	case why == ForOutput, why == ForOrder:
 		if s.certainty == due {
 			s.certainty = open
 		}
-		if !t.Settled() {
-			err = t.settleAtLatest(ctx)
+		if why == ForOrder {
+			err = t.endUncertainty(ctx)
+		} else if !t.Settled() {
+			err = t.awaitClocks(ctx, nearWaitMax)
 		}
 	case why == ForTimestamp:
-		if err = t.settleAtLatest(ctx); err == nil {
+		if err = t.Settle(ctx, ForOutput); err == nil {
 			s.binding = fixed
 		}
 	case s.certainty != held && !s.stale && t.meta.Isolation != kv.ReadCommitted && t.opts.AsOf.IsZero():
@@ -129,75 +130,30 @@ func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
 
 // Settled reports whether Settle has nothing to do for ForOutput.
 func (t *Txn) Settled() bool {
-	return t.status != statusOpen || t.meta.Isolation == kv.Serializable || t.meta.UncertaintyLimit <= t.meta.ReadTS
+	return t.status != statusOpen || t.meta.UncertaintyLimit <= t.meta.ReadTS
 }
 
-// hold does the work of ForStatements. REPEATABLE READ needs two rounds of messages to all nodes: one reads their clocks, and one
-// announces the result. SERIALIZABLE needs neither for its own guarantee. It makes only the first round, and gives up if a node is slow.
-func (t *Txn) hold(ctx context.Context) error {
-	db := t.db
-	if t.meta.Isolation == kv.RepeatableRead {
-		if err := t.settleAtLatest(ctx); err != nil {
-			return err
-		}
-		db.NoteSnapshot(t.meta.ReadTS)
-		db.askClocksBriefly(ctx, t.meta.ReadTS) // the clock of a node that does not answer catches up within the maximum offset
-	} else if t.meta.ReadTS >= hlc.Timestamp(db.askClocksAfter.Load()) {
-		if latest, ok := db.askClocksBriefly(ctx, 0); ok {
-			return t.settleAt(ctx, latest)
-		}
-	}
-	return nil
-}
-
-// settleAtLatest asks the other nodes for their clocks, unless the snapshot is already settled.
-func (t *Txn) settleAtLatest(ctx context.Context) error {
-	if t.meta.UncertaintyLimit <= t.meta.ReadTS {
+// endUncertainty moves the snapshot to the end of its uncertainty interval.
+func (t *Txn) endUncertainty(ctx context.Context) (err error) {
+	clock, limit := t.db.cfg.Clock, t.meta.UncertaintyLimit
+	switch {
+	case limit <= t.meta.ReadTS:
 		return nil
+	case invariant.Mutated(invariant.SkipWait):
+		limit = t.meta.ReadTS
+	case limit == hlc.Max: // the node was not synchronized
+		limit, err = clock.Present(ctx)
+	default:
+		err = clock.WaitUntil(ctx, limit)
 	}
-	latest, err := t.db.latestClock(ctx, t.meta.UncertaintyLimit)
-	if err != nil {
-		return err
-	}
-	return t.settleAt(ctx, latest)
-}
-
-// settleAt ends the uncertainty of the snapshot. latest is the latest time of all clocks.
-func (t *Txn) settleAt(ctx context.Context, latest hlc.Timestamp) error {
-	if latest > t.meta.ReadTS {
-		if err := t.moveUp(ctx, latest, kv.RetryUncertain, kv.Conflict{}); err != nil {
-			return err
-		}
-	}
-	t.meta.UncertaintyLimit = t.meta.ReadTS
-	return nil
-}
-
-// latestClock returns the latest time of the other nodes' clocks. If a node does not answer, latestClock waits until this node's
-// clock is past limit.
-func (db *DB) latestClock(ctx context.Context, limit hlc.Timestamp) (hlc.Timestamp, error) {
-	if db.cfg.LatestClock == nil {
-		return 0, nil
-	}
-	clock := db.cfg.Clock
-	left := max(limit.Sub(clock.Now()), time.Millisecond)
-	callCtx, cancel := context.WithTimeout(ctx, left)
-	latest, err := db.cfg.LatestClock(callCtx, 0)
-	cancel()
 	if err == nil {
-		return latest, nil
+		err = t.moveTo(ctx, limit, kv.RetryUncertain, kv.Conflict{})
 	}
-	for now := clock.Now(); now < limit; now = clock.Now() {
-		if err := kv.Sleep(ctx, limit.Sub(now)+time.Microsecond); err != nil {
-			return 0, err
-		}
+	if err == nil {
+		t.meta.UncertaintyLimit = limit
 	}
-	return limit, nil
+	return err
 }
 
-// Present returns a timestamp at or above all commits that have ended on any node. The clock of this node has reached it.
-func (db *DB) Present(ctx context.Context) (hlc.Timestamp, error) {
-	latest, err := db.latestClock(ctx, db.Now().Add(db.cfg.Clock.MaxOffset()))
-	db.cfg.Clock.Update(latest)
-	return db.Now(), err
-}
+// Present is hlc.Clock.Present.
+func (db *DB) Present(ctx context.Context) (hlc.Timestamp, error) { return db.cfg.Clock.Present(ctx) }

@@ -58,7 +58,7 @@ func (t *Txn) Newest() Snapshot {
 		return Snapshot{}
 	}
 	now := t.db.cfg.Clock.Now()
-	own := &ownTime{ts: now, limit: now.Add(t.db.cfg.Clock.MaxOffset())}
+	own := &ownTime{ts: now, limit: t.db.cfg.Clock.Latest(now)}
 	own.observed.Reset(now)
 	t.meta.WriteTS = max(t.meta.WriteTS, now)
 	return Snapshot{own: own}

@@ -2,7 +2,6 @@ package txn_test
 
 import (
 	"context"
-	"errors"
 	"testing"
 	"time"
 
@@ -93,23 +92,19 @@ func TestNewest(t *testing.T) {
 	require.NoError(t, x.Commit(ctx))
 }
 
-// TestSettleWithoutClocks checks a node that does not report its clock. The snapshot must move forward by the maximum clock
-// offset. Then it includes every commit that ended before Settle was called.
-func TestSettleWithoutClocks(t *testing.T) {
+// TestSettleWaits checks that a settled snapshot is at the later end of the interval. Then it includes every commit that has ended before.
+func TestSettleWaits(t *testing.T) {
 	c := newCluster(t, txn.Config{}, "m")
 	c.put("a", "1")
-	db := txn.NewDB(txn.Config{
-		Sender: c.dist, Clock: c.clock, Node: 1, HeartbeatInterval: time.Second,
-		LatestClock: func(context.Context, hlc.Timestamp) (hlc.Timestamp, error) { return 0, errors.New("no answer") },
-	})
-	defer db.Close()
-	x := db.Begin(committed)
+	c.clock.SetMaxOffset(10 * time.Millisecond)
+	x := c.db.Begin(committed)
 	defer x.Close()
 	_, _, err := x.Get(t.Context(), key("a"), txn.Locking{})
 	require.NoError(t, err)
-	limit := x.ReadTimestamp().Add(c.clock.MaxOffset())
+	limit := x.Meta().UncertaintyLimit
 	require.NoError(t, x.Settle(t.Context(), txn.ForOutput))
-	require.GreaterOrEqual(t, x.ReadTimestamp(), limit)
+	require.Equal(t, limit, x.ReadTimestamp())
+	require.GreaterOrEqual(t, c.clock.Physical(), limit.Micros())
 }
 
 // TestLocksCountUntilCommit checks that a transaction which waits for a lock commits at a later timestamp than the previous

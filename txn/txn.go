@@ -149,12 +149,12 @@ func (t *Txn) SetAsOf(ts hlc.Timestamp) {
 	t.meta.UncertaintyLimit = ts
 }
 
-// setReadTS takes a snapshot at a timestamp of this node's clock. Values up to the maximum clock offset above it may have been
+// setReadTS takes a snapshot at a timestamp of this node's clock. Values up to the later end of its interval may have been
 // written before the snapshot was taken.
 func (t *Txn) setReadTS(ts hlc.Timestamp) {
 	t.meta.ReadTS = ts
 	t.meta.WriteTS = max(t.meta.WriteTS, ts)
-	t.meta.UncertaintyLimit = ts.Add(t.db.cfg.Clock.MaxOffset())
+	t.meta.UncertaintyLimit = t.db.cfg.Clock.Latest(ts)
 	t.snapshot.observed.Reset(ts)
 }
 

@@ -91,7 +91,6 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.DurationVar(&cfg.TimeUntilStoreDead, "time-until-store-dead", 0, "time after which the replicas of a silent node are copied to other nodes (default 1m)")
 	f.DurationVar(&cfg.DrainWait, "drain-wait", 0, "how long a draining node serves clients after /health has begun to fail, so that load balancers notice")
 	f.DurationVar(&cfg.DrainTimeout, "drain-timeout", 0, "how long a draining node then waits for open transactions (default 15s)")
-	f.DurationVar(&cfg.MaxOffset, "max-offset", 0, "greatest difference of two nodes' clocks (default 250ms)")
 	f.BoolVar(&cfg.PauseJobs, "pause-jobs", false, "pause interrupted jobs instead of continuing them, if one of them keeps ending the node")
 	o.log.addFlags(f)
 }

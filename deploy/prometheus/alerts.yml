@@ -53,16 +53,15 @@ groups:
 
       - alert: SpanliteClockOffset
         expr: |-
-          max by (job, instance, node) (abs(spanlite_clock_offset_seconds))
-            > on (job, instance) group_left () (spanlite_clock_offset_max_seconds / 2)
+          abs(spanlite_clock_offset_seconds) > 0.25 or spanlite_clock_synchronized == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The clocks of {{ $labels.node }} and {{ $labels.instance }} differ by {{ $value | humanizeDuration }}."
+          summary: "The clock of {{ $labels.instance }} disagrees with the cluster's time."
           description: >-
-            This is more than half of --max-offset. A node whose clock gets near that limit stops serving.
+            The machine's date is wrong by more than 250 ms, or the node does not know the time and serves no requests.
           action: >-
-            Repair the time synchronisation (NTP) of the node that most of these alerts name.
+            Run spanlite doctor. Repair the time synchronisation (NTP), the clock source or the network of this machine.
 
       - alert: SpanliteCertificateExpires
         expr: spanlite_certificate_expiry_seconds - time() < 14 * 86400

@@ -9,8 +9,8 @@ tests:
       - {series: 'up{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_ready{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'process_start_time_seconds{job="spanlite",instance="a"}', values: '5x200'}
-      - {series: 'spanlite_clock_offset_seconds{job="spanlite",instance="a",node="n3"}', values: '0.001x200'}
-      - {series: 'spanlite_clock_offset_max_seconds{job="spanlite",instance="a"}', values: '0.25x200'}
+      - {series: 'spanlite_clock_offset_seconds{job="spanlite",instance="a"}', values: '0.001x200'}
+      - {series: 'spanlite_clock_synchronized{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_certificate_expiry_seconds{job="spanlite",instance="a",certificate="node"}', values: '9000000x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.4.0"}', values: '1x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.3.0"}', values: '1x10'}
@@ -54,8 +54,8 @@ tests:
       - {series: 'up{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_ready{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'process_start_time_seconds{job="spanlite",instance="a"}', values: '5+60x200'}
-      - {series: 'spanlite_clock_offset_seconds{job="spanlite",instance="a",node="n3"}', values: '-0.2x200'}
-      - {series: 'spanlite_clock_offset_max_seconds{job="spanlite",instance="a"}', values: '0.25x200'}
+      - {series: 'spanlite_clock_offset_seconds{job="spanlite",instance="a"}', values: '-0.3x200'}
+      - {series: 'spanlite_clock_synchronized{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_certificate_expiry_seconds{job="spanlite",instance="a",certificate="node"}', values: '900000x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.4.0"}', values: '1x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.3.0"}', values: '1x200'}

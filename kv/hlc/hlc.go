@@ -14,7 +14,9 @@
 //
 //   - Now never returns a timestamp twice and never goes back within a process. Its result is always above all timestamps that
 //     were passed to Update.
-//   - Physical time comes only from the Source that was passed to NewClock, and from SetTime, so tests and simulations control it.
+//   - Physical time comes only from the arguments of the constructor and of SetTime, so tests and simulations control it.
+//   - On a lone node, physical time is the machine's wall clock. In a cluster, it is the earlier end of an Interval that contains the
+//     cluster's time. So no timestamp is in the future, and Latest is above the timestamps of all nodes. Package timesync maintains the interval.
 //   - After a restart, a node must not issue a timestamp again. So the server stores an upper bound before it is reached. After
 //     a restart, it passes this bound to Update.
 //
@@ -23,6 +25,7 @@ package hlc
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -92,16 +95,14 @@ type Clock struct {
 	last      atomic.Uint64
 	bound     atomic.Uint64
 
-	// The following fields are for steady clocks (steady.go). began and jumped are set before the clock is shared.
-	began  time.Time
-	jumped chan struct{}
-	// lead is physical time minus the time since began, in microseconds.
-	lead  atomic.Int64
-	state atomic.Int32
+	// machine and doubts are set by NewNodeClock. interval is nil while the clock is alone, and changes only under mu.
+	machine  Machine
+	doubts   chan struct{}
+	mu       sync.Mutex
+	interval atomic.Pointer[Interval]
 }
 
-// NewClock returns a Clock that follows source. maxOffset is the largest difference between the physical clocks of two nodes that
-// the cluster tolerates. It can be zero for a node that is always alone.
+// NewClock returns a Clock that follows source, for tools and tests. It assumes that no other clock is ahead by more than maxOffset.
 func NewClock(source Source, maxOffset time.Duration) *Clock {
 	c := &Clock{source: source}
 	c.SetMaxOffset(maxOffset)
@@ -112,7 +113,7 @@ func NewClock(source Source, maxOffset time.Duration) *Clock {
 // SetTime adds the time that a test skips on t to physical time. Call it before the clock is shared.
 func (c *Clock) SetTime(t *tick.Clock) { c.skips = t }
 
-// Time returns the clock for dates and timeouts. It is nil, which means the machine's clock, unless SetTime was called.
+// Time returns the clock for timeouts. It is nil, which means the machine's clock, unless SetTime was called.
 func (c *Clock) Time() *tick.Clock {
 	if c == nil {
 		return nil
@@ -132,7 +133,7 @@ func (c *Clock) Now() Timestamp {
 	}
 }
 
-// Update moves the clock forward, so that later Timestamps are above ts.
+// Update moves the clock forward, so that later Timestamps are above ts. The cluster's time must have reached ts.
 func (c *Clock) Update(ts Timestamp) {
 	for {
 		last := c.last.Load()
@@ -148,10 +149,46 @@ func (c *Clock) Peek() Timestamp {
 	return max(Timestamp(c.last.Load()), FromMicros(c.Physical()))
 }
 
-// MaxOffset returns the largest tolerated difference between the clocks of two nodes.
-func (c *Clock) MaxOffset() time.Duration { return time.Duration(c.maxOffset.Load()) }
+// Physical returns physical time in microseconds since 1970.
+func (c *Clock) Physical() int64 {
+	i := c.interval.Load()
+	if i == nil {
+		return c.source() + c.skips.Skipped().Microseconds()
+	}
+	_, now := c.machine.Now()
+	earliest, _, guess := i.ends(now)
+	return c.skipped(max(earliest, guess)).Micros()
+}
 
-// SetMaxOffset changes MaxOffset. A node that was alone needs this when others join.
+// Date returns the time that clients see. On a node of a cluster, it never goes back. A nil Clock returns the machine's time.
+func (c *Clock) Date() time.Time {
+	switch {
+	case c == nil:
+		return time.Now()
+	case c.Alone():
+		return time.UnixMicro(c.Physical())
+	}
+	return c.Now().Time()
+}
+
+// Elapsed returns the time in microseconds since some moment long ago, without the time that a test has skipped. It measures delays.
+func (c *Clock) Elapsed() int64 {
+	if c.machine == nil {
+		return c.source()
+	}
+	_, now := c.machine.Now()
+	return now.Microseconds() + 1<<48
+}
+
+// MaxOffset returns the most by which the clock of a node that serves requests can be behind this one.
+func (c *Clock) MaxOffset() time.Duration {
+	if c.Alone() {
+		return time.Duration(c.maxOffset.Load())
+	}
+	return MaxWidth
+}
+
+// SetMaxOffset changes the argument of NewClock.
 func (c *Clock) SetMaxOffset(d time.Duration) { c.maxOffset.Store(int64(d)) }
 
 // Bound returns a timestamp that is stored durably. After a restart, this node's clock is always past it. So the node may promise

@@ -33,6 +33,12 @@ const (
 	TrustReceipts Mutation = "trust-receipts"
 	// IgnoreUncertainty lets reads assume that no other node's clock is ahead.
 	IgnoreUncertainty Mutation = "ignore-uncertainty"
+	// NarrowInterval cuts three quarters off the later end of each node's interval of time.
+	NarrowInterval Mutation = "narrow-interval"
+	// SkipWait settles a snapshot without waiting for the later end of the interval.
+	SkipWait Mutation = "skip-wait"
+	// SkipSnapshotWait lets REPEATABLE READ begin before the clocks of the other nodes have passed its snapshot.
+	SkipSnapshotWait Mutation = "skip-snapshot-wait"
 	// ForgetClosed lets writes ignore the timestamps that the leaseholder has closed (I15).
 	ForgetClosed Mutation = "forget-closed"
 	// IgnoreClosed lets a follower serve reads above its closed timestamp (I15).
@@ -60,4 +66,5 @@ var Mutations = []Mutation{
 	TrustReceipts,
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
+	NarrowInterval, SkipWait, SkipSnapshotWait,
 }

@@ -114,7 +114,7 @@ func Saved(e *storage.Engine) ([]*Record, error) {
 func (r *Registry) SetStoreAlive(alive func(keys.StoreID) bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.mu.alive, r.mu.listeningSince = alive, r.cfg.Clock.Unskipped()
+	r.mu.alive, r.mu.listeningSince = alive, r.cfg.Clock.Elapsed()
 }
 
 // Register writes this node's record. It keeps the state from an earlier record, except Draining, which ends with a restart. For
@@ -231,7 +231,7 @@ func (r *Registry) merge(records []*Record, before *view) {
 		next.nodes[rec.Node] = rec
 	}
 	changed := len(next.nodes) != len(old.nodes)
-	now := r.cfg.Clock.Unskipped()
+	now := r.cfg.Clock.Elapsed()
 	r.mu.Lock()
 	for _, rec := range next.nodes {
 		next.stores[rec.Store] = rec
@@ -309,7 +309,7 @@ func decodeSaved(b []byte) ([]*Record, error) {
 
 // Observe handles the Gossip of a heartbeat. It must be fast.
 func (r *Registry) Observe(g *Gossip) {
-	now := r.cfg.Clock.Unskipped()
+	now := r.cfg.Clock.Elapsed()
 	r.mu.Lock()
 	r.mu.seen[g.Record.Store] = Seen{Store: g.Record.Store, Load: g.Load, AtMicros: now}
 	r.mu.Unlock()
@@ -419,7 +419,7 @@ func (r *Registry) SilentFor(n keys.NodeID) time.Duration {
 // Snapshot returns the status of all nodes, ordered by id.
 func (r *Registry) Snapshot() []Status {
 	v := r.view.Load()
-	now := r.cfg.Clock.Unskipped()
+	now := r.cfg.Clock.Elapsed()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	list := make([]Status, 0, len(v.nodes))

@@ -33,8 +33,8 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 		if f := r.refuse.Load(); f != nil && !(r.Frozen() && isFrozenError(f.err)) {
 			return nil, f.err
 		}
-		if _, ok := r.lease(now); !ok {
-			if err := r.awaitLease(ctx, now); err != nil {
+		if _, ok := r.lease(now, 0); !ok {
+			if err := r.awaitLease(ctx, now, 0); err != nil {
 				return nil, err
 			}
 		}
@@ -46,7 +46,7 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 			}
 		}
 		now = r.cfg.Clock.Now()
-		l, ok := r.lease(now)
+		l, ok := r.lease(now, 0)
 		if !ok {
 			r.release(guard)
 			continue
@@ -387,7 +387,7 @@ func (r *Replica) TransferLease(ctx context.Context, to keys.StoreID) error {
 	if err != nil {
 		return err
 	}
-	l, held := r.lease(r.cfg.Clock.Now())
+	l, held := r.lease(r.cfg.Clock.Now(), 0)
 	if !held {
 		r.release(guard)
 		return r.notLeaseholder(l)
@@ -408,7 +408,7 @@ func (r *Replica) Handover(ctx context.Context) error {
 		return err
 	}
 	defer r.unlockAdmin()
-	l, held := r.lease(r.cfg.Clock.Now())
+	l, held := r.lease(r.cfg.Clock.Now(), 0)
 	if !held {
 		return r.notLeaseholder(l)
 	}

@@ -73,16 +73,15 @@
 // # Real time
 //
 // Leases are disjoint, and requests take effect in the order of their timestamps, whatever the clocks say. Clocks
-// matter for one guarantee only: a transaction that begins after a commit sees it, at any node. Two clocks differ by
-// at most Clock.MaxOffset, and a reader looks for values this far above its snapshot (Uncertain). This is enough for
-// two reasons:
+// matter for one guarantee only: a transaction that begins after a commit sees it, at any node. A reader looks for
+// values up to the later end of its node's interval (hlc.Clock.Latest, Uncertain). This is enough for two reasons:
 //
-//   - No timestamp is ahead of all clocks. Each comes from the reading of a clock, even if a write has to go above a
-//     read.
+//   - No timestamp is ahead of the cluster's time. Each comes from the reading of a clock, even if a write has to go
+//     above a read.
 //   - A leaseholder does not miss commits of its successor. A leaseholder that is cut off learns from its own clock
 //     that its lease has ended. Its successor's clock can be ahead, so the successor can acknowledge commits before
 //     that. Their timestamps are above the end of the old lease. So a request is served only if the lease covers all
-//     timestamps that the request looks at: its uncertainty interval or, if it acts on the present, MaxOffset above
+//     timestamps that the request looks at: its uncertainty interval or, if it acts on the present, the whole interval of
 //     the clock. (CockroachDB calls this last part of a lease, in which no request is served, its stasis.)
 //
 // # Splits, merges, members

@@ -15,24 +15,23 @@ import (
 const leasePoll = 10 * time.Millisecond
 
 // lease returns the lease. ok is set if it covers ts (I6) and if the timestamp cache starts with this lease (I8). The clock must
-// already have reached the timestamp of the request. While the clock is unsure, ok is false, because the clock may be behind
-// others by more than MaxOffset.
-func (r *Replica) lease(ts hlc.Timestamp) (l raftgroup.Lease, ok bool) {
+// already have reached ts. The lease must also cover the cluster's time, or limit if that is earlier ("Real time" in the package comment).
+// With hlc.Max, ok is false while the node is not synchronized.
+func (r *Replica) lease(ts, limit hlc.Timestamp) (l raftgroup.Lease, ok bool) {
 	b := r.group.Load()
 	if b == nil {
 		return l, false
 	}
-	if invariant.Mutated(invariant.WholeLease) {
-		ts = ts.Add(-r.cfg.Clock.MaxOffset())
-	}
 	l = b.g.Lease()
-	return l, (l.Covers(ts) || l.Held && invariant.Mutated(invariant.EternalLease)) && r.leaseTerm.Load() == uint64(l.Term) &&
-		!r.cfg.Clock.Unsure()
+	if l.Held && limit >= l.Until && !invariant.Mutated(invariant.WholeLease) {
+		ts = r.cfg.Clock.Latest(ts)
+	}
+	return l, (l.Covers(ts) || l.Held && invariant.Mutated(invariant.EternalLease)) && r.leaseTerm.Load() == uint64(l.Term)
 }
 
 // awaitLease waits at most LeaseWait while this replica is about to acquire or extend its lease. Its error names the leaseholder,
 // or says that the quorum seems lost.
-func (r *Replica) awaitLease(ctx context.Context, ts hlc.Timestamp) error {
+func (r *Replica) awaitLease(ctx context.Context, ts, limit hlc.Timestamp) error {
 	start := time.Now()
 	timer := time.NewTimer(leasePoll)
 	defer timer.Stop()
@@ -43,7 +42,7 @@ func (r *Replica) awaitLease(ctx context.Context, ts hlc.Timestamp) error {
 		if f := r.refuse.Load(); f != nil {
 			return f.err
 		}
-		l, ok := r.lease(ts)
+		l, ok := r.lease(ts, limit)
 		if ok {
 			return nil
 		}
@@ -73,10 +72,10 @@ func (r *Replica) awaitLease(ctx context.Context, ts hlc.Timestamp) error {
 // call CheckLease to notice the loss of the lease.
 func (r *Replica) CheckLease(ctx context.Context) error {
 	now := r.cfg.Clock.Now()
-	if _, ok := r.lease(now); ok {
+	if _, ok := r.lease(now, 0); ok {
 		return nil
 	}
-	return r.awaitLease(ctx, now)
+	return r.awaitLease(ctx, now, 0)
 }
 
 var errNoQuorum = errors.New("the lease is not supported by a quorum")

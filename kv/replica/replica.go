@@ -142,7 +142,7 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 	r.cfg.Clock.Update(s.floor)
 	if lastOutcome == 0 {
 		// All applied entries were proposed before this timestamp, by the clock of any node.
-		lastOutcome = r.cfg.Clock.Now().Add(r.cfg.Clock.MaxOffset())
+		lastOutcome = r.cfg.Clock.Now().Add(r.cfg.Clock.Width())
 	}
 	r.outcomes.Forget(lastOutcome)
 }

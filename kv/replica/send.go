@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/latch"
@@ -89,9 +90,8 @@ func rowsReturned(b *kv.Batch) (n int) {
 // commit is only evaluated.
 func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 	b := req.Batch
-	// serve is the timestamp that the lease must cover. It is later than the request's timestamp, because the clocks of other
-	// nodes may be ahead (see "Real time" in the package comment).
-	var serve = b.ReadTS
+	// serve and limit are the arguments of Replica.lease.
+	serve, limit := b.ReadTS, hlc.Max
 	if t := b.Txn; t != nil {
 		req.ReadTS = t.ReadTS
 		serve = max(t.ReadTS, t.WriteTS)
@@ -99,7 +99,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 	r.cfg.Clock.Update(serve)
 	if write || b.Txn == nil || !kv.PlainReads(b.Ops) {
 		req.Now = r.cfg.Clock.Now()
-		serve = req.Now.Add(r.cfg.Clock.MaxOffset())
+		serve = req.Now
 		if b.Txn == nil {
 			req.ReadTS = b.ReadTS
 			if b.ReadTS == 0 {
@@ -107,7 +107,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			}
 		}
 	} else {
-		serve = max(serve, b.Txn.UncertaintyLimit)
+		limit = b.Txn.UncertaintyLimit
 	}
 	if b.Inconsistent {
 		return r.readInconsistent(ctx, req)
@@ -121,8 +121,8 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			return err
 		}
 		var ok bool
-		if _, ok = r.lease(serve); !ok {
-			if err := r.awaitLease(ctx, serve); err != nil {
+		if _, ok = r.lease(serve, limit); !ok {
+			if err := r.awaitLease(ctx, serve, limit); err != nil {
 				return err
 			}
 		}
@@ -133,7 +133,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 		req.guard = guard
 		// While the request waited for its latches, the range may have been split or frozen, or the lease lost. With the latches
 		// held, this can no longer happen before the request is done.
-		if req.Lease, ok = r.lease(serve); !ok || req.Passes() && req.passed[0].commit.term != req.Lease.Term {
+		if req.Lease, ok = r.lease(serve, limit); !ok || req.Passes() && req.passed[0].commit.term != req.Lease.Term {
 			r.unlatch(req)
 			continue
 		}

@@ -42,8 +42,8 @@ func (r *Replica) awaitCommit(ctx context.Context, b *kv.Batch) error {
 		return err
 	}
 	now, o := r.cfg.Clock.Now(), &b.Ops[0]
-	if _, ok := r.lease(now); !ok {
-		if err := r.awaitLease(ctx, now); err != nil {
+	if _, ok := r.lease(now, 0); !ok {
+		if err := r.awaitLease(ctx, now, 0); err != nil {
 			return err
 		}
 	}

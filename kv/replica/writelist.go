@@ -67,9 +67,8 @@ func (r *Replica) RecentKeys(req *Request, span keys.Span, after hlc.Timestamp) 
 	fresh.mu.Lock()
 	defer fresh.mu.Unlock()
 	r.writeList.CompareAndSwap(l, fresh)
-	// Earlier commands are not listed. Their timestamps are at most at the end of the uncertainty interval of a node whose clock
-	// is ahead, which is two clock offsets from now.
-	fresh.floor = r.cfg.Clock.Now().Add(2*r.cfg.Clock.MaxOffset() + time.Millisecond)
+	// Earlier commands are not listed. The cluster's time has reached their timestamps.
+	fresh.floor = r.cfg.Clock.Now().Add(r.cfg.Clock.Width() + time.Millisecond)
 	return nil
 }
 

@@ -2,7 +2,6 @@ package rpc
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -21,7 +20,6 @@ const (
 	callFirstRange = "first-range" // returns the descriptor of range 1, or nothing if it is unknown
 	callAdmin      = "admin"       // takes a store.AdminRequest and returns a store.AdminReply, as JSON
 	callJoin       = "join"        // takes a store.JoinRequest and returns a store.JoinReply, as JSON
-	callPing       = "ping"        // returns the physical clock in µs, u64
 )
 
 // ErrNotReady means that the node has no store yet. It waits to be initialized or to join a cluster.
@@ -63,9 +61,6 @@ func decodeResult(c kv.Codec, b []byte) ([]byte, error) {
 // builtinCalls returns the calls of this package.
 func (s *Service) builtinCalls() map[string]Handler {
 	return map[string]Handler{
-		callPing: func(context.Context, []byte) ([]byte, error) {
-			return binary.LittleEndian.AppendUint64(nil, uint64(s.cfg.Clock.Wall())), nil
-		},
 		callFirstRange: s.handleFirstRange,
 		callAdmin: func(ctx context.Context, payload []byte) ([]byte, error) {
 			return handleJSON(ctx, s, "admin", payload, Backend.Admin)

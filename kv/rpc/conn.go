@@ -13,7 +13,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/dist"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -205,14 +204,12 @@ func (st *clientStream) fail(err error) {
 
 // read passes replies to their callers until the stream ends.
 func (st *clientStream) read(g grpc.ClientStream) {
-	clock, jump := st.c.d.cfg.Clock, st.c.d.cfg.MaxClockJump
 	for {
 		var m message
 		err := g.RecvMsg(&m)
 		if err == nil {
 			st.heard.Store(time.Now().UnixNano())
-			err = readFrame(m.b, func(ts hlc.Timestamp) error { return forward(clock, jump, ts) },
-				func(r record) error { return st.deliver(r, m.b) })
+			err = readFrame(m.b, st.c.d.cfg.Clock.Receive, func(r record) error { return st.deliver(r, m.b) })
 		}
 		if err != nil {
 			st.fail(fmt.Errorf("rpc: stream to %s: %w", st.c.node, err))

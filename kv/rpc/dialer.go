@@ -3,7 +3,6 @@ package rpc
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -74,19 +73,12 @@ type Config struct {
 	Nodes func() []keys.NodeID
 	// CallTimeout limits calls whose context has no deadline. Default 30 s.
 	CallTimeout time.Duration
-	// OffsetInterval is the time between two readings of the clocks of connected nodes. Default 2 s. A negative value disables
-	// them.
-	OffsetInterval time.Duration
-	// MaxClockJump is described in ServiceConfig.
-	MaxClockJump time.Duration
 }
 
 func (c Config) withDefaults() Config {
 	c.ConnectTimeout = cmp.Or(c.ConnectTimeout, 3*time.Second)
 	c.SilentAfter = cmp.Or(c.SilentAfter, 4*time.Second)
 	c.CallTimeout = cmp.Or(c.CallTimeout, 30*time.Second)
-	c.OffsetInterval = cmp.Or(c.OffsetInterval, 2*time.Second)
-	c.MaxClockJump = cmp.Or(c.MaxClockJump, 10*time.Second)
 	if c.Nodes == nil {
 		c.Nodes = func() []keys.NodeID { return nil }
 	}
@@ -113,7 +105,6 @@ type Dialer struct {
 	mu struct {
 		sync.Mutex
 		conns   map[connKey]*conn
-		offsets map[keys.NodeID]Offset
 		waiting map[*waiter]struct{}
 		closed  bool
 	}
@@ -145,7 +136,6 @@ func NewDialer(cfg Config) *Dialer {
 	d := &Dialer{cfg: cfg.withDefaults(), suspect: make(chan struct{}, 1)}
 	d.ctx, d.cancel = context.WithCancel(context.Background())
 	d.mu.conns = make(map[connKey]*conn)
-	d.mu.offsets = make(map[keys.NodeID]Offset)
 	d.mu.waiting = make(map[*waiter]struct{})
 	d.wg.Go(d.monitor)
 	return d
@@ -378,68 +368,8 @@ func (d *Dialer) sendCall(ctx context.Context, cc *grpc.ClientConn, to keys.Node
 	return out.b, err
 }
 
-// Offset is the difference between the clocks of two machines. It compares the machines' own clocks, even while an hlc.Clock
-// ignores a jump of its machine's clock.
-type Offset struct {
-	Node keys.NodeID
-	// Offset is how far the other clock is ahead of this one. The error is at most RoundTrip/2 in either direction.
-	Offset    time.Duration
-	RoundTrip time.Duration
-	// AtMicros is the time of the measurement by this machine's clock, as Unix time in µs.
-	AtMicros int64
-}
-
-// Offsets returns the last measurement for each node. They are used to check the maximum clock offset.
-func (d *Dialer) Offsets() []Offset {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	list := make([]Offset, 0, len(d.mu.offsets))
-	for _, o := range d.mu.offsets {
-		list = append(list, o)
-	}
-	return list
-}
-
-// MeasureOffset compares the clock of a node with that of this node (Cristian, "Probabilistic clock synchronization", 1989).
-func (d *Dialer) MeasureOffset(ctx context.Context, node keys.NodeID) (Offset, error) {
-	o, err := d.measureOffset(func() ([]byte, error) { return d.Call(ctx, node, callPing, nil) })
-	if err != nil {
-		return Offset{}, err
-	}
-	o.Node = node
-	d.mu.Lock()
-	d.mu.offsets[node] = o
-	d.mu.Unlock()
-	return o, nil
-}
-
-// MeasureOffsetAt is like MeasureOffset, but for the node at an address. It also works if that node counts as silent, or if this
-// node does not know the cluster yet.
-func (d *Dialer) MeasureOffsetAt(ctx context.Context, addr string) (Offset, error) {
-	return d.measureOffset(func() ([]byte, error) { return d.CallAddr(ctx, addr, callPing, nil) })
-}
-
-func (d *Dialer) measureOffset(ping func() ([]byte, error)) (Offset, error) {
-	before, started := d.cfg.Clock.Wall(), time.Now()
-	b, err := ping()
-	if err != nil {
-		return Offset{}, err
-	}
-	if len(b) != 8 {
-		return Offset{}, errors.New("rpc: malformed clock reading")
-	}
-	rtt := time.Since(started)
-	o := Offset{RoundTrip: rtt, AtMicros: before + rtt.Microseconds()}
-	o.Offset = time.Duration(int64(binary.LittleEndian.Uint64(b))-before-rtt.Microseconds()/2) * time.Microsecond
-	return o, nil
-}
-
-// monitor checks the connections and measures clock offsets.
+// monitor checks the connections.
 func (d *Dialer) monitor() {
-	var measure <-chan time.Time
-	if d.cfg.OffsetInterval > 0 {
-		measure = tick.After(d.cfg.OffsetInterval)
-	}
 	for {
 		select {
 		case <-d.ctx.Done():
@@ -448,15 +378,6 @@ func (d *Dialer) monitor() {
 			d.probe(time.Now())
 		case <-d.suspect:
 			d.probe(time.Now())
-		case <-measure:
-			measure = tick.After(d.cfg.OffsetInterval)
-			for n := range d.probe(time.Now()) {
-				d.wg.Go(func() {
-					ctx, cancel := context.WithTimeout(d.ctx, d.cfg.OffsetInterval)
-					defer cancel()
-					_, _ = d.MeasureOffset(ctx, n) // after an error, the last measurement is kept with its time
-				})
-			}
 		}
 	}
 }
@@ -465,15 +386,13 @@ func (d *Dialer) monitor() {
 // little more than twice this time.
 func (d *Dialer) probeEvery() time.Duration { return max(d.cfg.SilentAfter/20, time.Millisecond) }
 
-// probe checks all connections, cancels requests that wait for silent nodes, and returns the connected nodes.
-func (d *Dialer) probe(now time.Time) map[keys.NodeID]bool {
+// probe checks all connections, and cancels requests that wait for silent nodes.
+func (d *Dialer) probe(now time.Time) {
 	d.mu.Lock()
 	all := slices.Collect(maps.Values(d.mu.conns))
 	waiting := slices.Collect(maps.Keys(d.mu.waiting))
 	d.mu.Unlock()
-	nodes := make(map[keys.NodeID]bool)
 	for _, c := range all {
-		nodes[c.node] = true
 		silent := d.silent(c.node)
 		c.watch(now, silent, silent && d.cfg.Impaired != nil && d.cfg.Impaired(c.node))
 	}
@@ -482,5 +401,4 @@ func (d *Dialer) probe(now time.Time) map[keys.NodeID]bool {
 			w.cancel(errSilent)
 		}
 	}
-	return nodes
 }

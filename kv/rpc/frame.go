@@ -74,11 +74,11 @@ func appendRecord(dst []byte, kind uint8, id, arg uint64, fill func([]byte) []by
 }
 
 // readFrame calls fn for each record of a frame. The payloads refer to b.
-func readFrame(b []byte, clock func(hlc.Timestamp) error, fn func(record) error) error {
+func readFrame(b []byte, clock func(hlc.Stamp) error, fn func(record) error) error {
 	if len(b) < frameHeaderLen || b[0] != frameVersion {
 		return errFrame
 	}
-	if err := clock(hlc.Timestamp(binary.LittleEndian.Uint64(b[4:]))); err != nil {
+	if err := clock(hlc.Stamp(binary.LittleEndian.Uint64(b[4:]))); err != nil {
 		return err
 	}
 	for b = b[frameHeaderLen:]; len(b) > 0; {
@@ -163,7 +163,7 @@ func (w *writer) addLocked(kind uint8, id, arg uint64, fill func([]byte) []byte)
 		w.buf = w.spare[:0]
 		w.room.Broadcast()
 		w.mu.Unlock()
-		binary.LittleEndian.PutUint64(out[4:], uint64(w.clock.Peek()))
+		binary.LittleEndian.PutUint64(out[4:], uint64(w.clock.Stamp()))
 		err := w.send(out)
 		w.frames.Add(1)
 		w.mu.Lock()

@@ -94,7 +94,6 @@ func TestPages(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			p := newPair(t, func(cfg *Config) {
 				cfg.SilentAfter = 20 * time.Hour // keeps the monitor from expiring scans
-				cfg.OffsetInterval = -1
 			})
 			p.svc.SetStore(&book{*p.echo, c.locked})
 			if c.change == nil {

@@ -41,7 +41,7 @@ const relaysMax = 2
 
 // relay sends a message to a node through other nodes. The error is a *dist.SendError.
 func (d *Dialer) relay(ctx context.Context, to keys.NodeID, class byte, fill func([]byte) []byte) ([]byte, error) {
-	payload := binary.LittleEndian.AppendUint64(nil, uint64(d.cfg.Clock.Peek()))
+	payload := binary.LittleEndian.AppendUint64(nil, uint64(d.cfg.Clock.Stamp()))
 	payload = fill(append(binary.LittleEndian.AppendUint32(payload, uint32(to)), class))
 	asked := 0
 	for _, via := range d.cfg.Nodes() {
@@ -78,7 +78,7 @@ func (d *Dialer) follow(b []byte) ([]byte, error) {
 	if len(b) < 8 {
 		return nil, errRelay
 	}
-	return b[8:], forward(d.cfg.Clock, d.cfg.MaxClockJump, hlc.Timestamp(binary.LittleEndian.Uint64(b)))
+	return b[8:], d.cfg.Clock.Receive(hlc.Stamp(binary.LittleEndian.Uint64(b)))
 }
 
 var errRelay = errors.New("rpc: malformed relay")
@@ -93,7 +93,7 @@ func (d *Dialer) Relay(ctx context.Context, payload []byte) ([]byte, error) {
 		return nil, errRelay
 	}
 	status, reply := d.passOn(ctx, keys.NodeID(binary.LittleEndian.Uint32(payload)), payload[4], payload[5:])
-	out := binary.LittleEndian.AppendUint64(nil, uint64(d.cfg.Clock.Peek()))
+	out := binary.LittleEndian.AppendUint64(nil, uint64(d.cfg.Clock.Stamp()))
 	return append(append(out, status), reply...), nil
 }
 

@@ -356,18 +356,6 @@ func TestCalls(t *testing.T) {
 	ce, ok := errors.AsType[*CallError](err)
 	require.True(t, ok)
 	require.True(t, ce.Unreachable())
-	off, err := p.d.MeasureOffset(ctx, 2)
-	require.NoError(t, err)
-	require.Less(t, off.Offset.Abs(), time.Second)
-	require.Len(t, p.d.Offsets(), 1)
-}
-
-func TestAbsurdClockIsNotFollowed(t *testing.T) {
-	c := hlc.NewClock(func() int64 { return 1_000_000 }, 0)
-	require.NoError(t, forward(c, time.Second, hlc.FromMicros(1_500_000)))
-	require.Equal(t, hlc.FromMicros(1_500_000), c.Peek())
-	require.Error(t, forward(c, time.Second, hlc.FromMicros(3_000_000)))
-	require.Equal(t, hlc.FromMicros(1_500_000), c.Peek())
 }
 
 func FuzzReadFrame(f *testing.F) {
@@ -375,7 +363,7 @@ func FuzzReadFrame(f *testing.F) {
 	f.Add(appendRecord(appendRecord(frame, recordRequest, 1, 2, func(b []byte) []byte { return append(b, "payload"...) }), recordPing, 3, 0, nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		out := append([]byte(nil), b[:min(len(b), frameHeaderLen)]...)
-		err := readFrame(b, func(hlc.Timestamp) error { return nil }, func(r record) error {
+		err := readFrame(b, func(hlc.Stamp) error { return nil }, func(r record) error {
 			out = appendRecord(out, r.kind, r.id, r.arg, func(b []byte) []byte { return append(b, r.payload...) })
 			return nil
 		})

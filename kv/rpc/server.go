@@ -37,9 +37,6 @@ type ServiceConfig struct {
 	// MaxInFlight limits the requests of one stream that are executed at the same time. Further requests are refused. Default
 	// 8192, because requests that wait for a lock count too. Batches and exchanges are counted separately.
 	MaxInFlight int
-	// MaxClockJump limits how far another node may move this node's clock past its own physical time. A frame beyond this limit
-	// ends the stream. Default 10 s.
-	MaxClockJump time.Duration
 	// Starting returns the error for calls without a handler while more handlers will be registered, and nil afterwards. It may be nil.
 	Starting func() error
 }
@@ -76,7 +73,6 @@ type Handler func(ctx context.Context, payload []byte) ([]byte, error)
 // NewService returns a Service. The caller adds it to a gRPC server with Register.
 func NewService(cfg ServiceConfig) *Service {
 	cfg.MaxInFlight = cmp.Or(cfg.MaxInFlight, 8192)
-	cfg.MaxClockJump = cmp.Or(cfg.MaxClockJump, 10*time.Second)
 	s := &Service{cfg: cfg, streams: make(map[*serverStream]struct{})}
 	s.handlers = s.builtinCalls()
 	return s
@@ -318,7 +314,7 @@ func (s *Service) batches(g grpc.ServerStream) error {
 		if err := s.checkTicket(from); err != nil {
 			return err
 		}
-		err := readFrame(m.b, s.forward, func(r record) error {
+		err := readFrame(m.b, s.cfg.Clock.Receive, func(r record) error {
 			switch r.kind {
 			case recordRequest, recordExchange:
 				ss.request(ctx, &wg, task{record: r})
@@ -338,20 +334,6 @@ func (s *Service) batches(g grpc.ServerStream) error {
 			return status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
-}
-
-// forward moves this node's clock forward to ts. It refuses timestamps that are too far ahead, because they would spread one
-// broken clock through the cluster.
-func (s *Service) forward(ts hlc.Timestamp) error {
-	return forward(s.cfg.Clock, s.cfg.MaxClockJump, ts)
-}
-
-func forward(c *hlc.Clock, maxJump time.Duration, ts hlc.Timestamp) error {
-	if ahead := time.Duration(ts.Micros()-c.Physical()) * time.Microsecond; ahead > maxJump {
-		return fmt.Errorf("rpc: the peer's clock is %s ahead", ahead)
-	}
-	c.Update(ts)
-	return nil
 }
 
 // reply answers the request r. The reply to a recordNext that has failed is empty.

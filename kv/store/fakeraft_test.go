@@ -606,3 +606,5 @@ func (n *fakeNet) elect() {
 func (h *fakeHost) Liveness() Liveness { return h }
 
 func (h *fakeHost) Beat() {}
+
+func (h *fakeHost) Notify(keys.StoreID) {}

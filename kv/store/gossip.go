@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/raftgroup"
 )
 
 // gossip has the data that this store sends with its heartbeats, and the last descriptor of range 1 that it has received.
@@ -26,7 +27,7 @@ type gossip struct {
 
 // refresh updates the load figures. pulse calls it.
 func (g *gossip) refresh(s *Store, m storage.Metrics) {
-	now := s.cfg.Clock.Unskipped()
+	now := s.cfg.Clock.Elapsed()
 	batches := s.metrics.Reads.Load() + s.metrics.Writes.Load()
 	load := liveness.Load{Ranges: int32(s.metrics.Ranges.Load()), Leases: int32(s.metrics.Leases.Load())}
 	if dt := float64(now-g.lastMicros) / 1e6; g.lastMicros > 0 && dt > 0 {
@@ -85,4 +86,29 @@ func (s *Store) onGossip(from keys.StoreID, payload []byte) {
 		}
 	}
 	s.cfg.Registry.Observe(&g)
+}
+
+// addPayload lets heartbeats carry another payload, beside the one that rc may have.
+func addPayload(rc *raftgroup.Config, send func(keys.StoreID) []byte, receive func(keys.StoreID, []byte)) {
+	sendOther, receiveOther := rc.LivenessPayload, rc.OnLivenessPayload
+	if sendOther == nil {
+		rc.LivenessPayload, rc.OnLivenessPayload = send, receive
+		return
+	}
+	rc.LivenessPayload = func(to keys.StoreID) []byte {
+		added, other := send(to), sendOther(to)
+		c := kv.Coder{Buf: make([]byte, 0, len(added)+len(other)+16)}
+		c.Bytes(&other)
+		c.Bytes(&added)
+		return c.Buf
+	}
+	rc.OnLivenessPayload = func(from keys.StoreID, payload []byte) {
+		var added, other []byte
+		c := kv.NewDecoder(payload)
+		c.Bytes(&other)
+		if c.Bytes(&added); c.Done() == nil {
+			receiveOther(from, other)
+			receive(from, added)
+		}
+	}
 }

@@ -25,6 +25,7 @@ type Host interface {
 type Liveness interface {
 	WatchStore(id keys.StoreID)
 	Beat()
+	Notify(to keys.StoreID)
 	StoreAlive(id keys.StoreID) bool
 	StoreSilent(id keys.StoreID) bool
 	StoreImpaired(id keys.StoreID) bool

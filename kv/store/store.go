@@ -106,8 +106,7 @@ func Open(cfg Config) (*Store, error) {
 	rc.OnUnknownGroup = s.onUnknownGroup
 	rc.ReserveSnapshot = s.reserveSnapshot
 	rc.OnReplicaGone = s.onReplicaGone
-	rc.LivenessPayload = s.gossipPayload
-	rc.OnLivenessPayload = s.onGossip
+	addPayload(&rc, s.gossipPayload, s.onGossip)
 	failed := rc.Events.GroupFailed
 	rc.Events.GroupFailed = func(g keys.RangeID, id keys.ReplicaID, err error) {
 		s.onGroupFailed(g, id, err)

@@ -15,7 +15,7 @@ import (
 // A nil Clock is the machine's clock. All nodes outside of tests have this one, and it costs them nothing. All nodes of a test
 // cluster share one Clock, so they skip at the same instant and their clocks never differ because of it.
 //
-// hlc.Clock, now() and the timeouts of sessions read this clock.
+// hlc.Clock and the timeouts of sessions read this clock.
 // Measurements and the deadlines of messages do not, because no real work takes longer after a skip.
 type Clock struct {
 	skipped atomic.Int64 // time.Duration; changes only under mu

@@ -10,7 +10,7 @@
 //   - After a store has withdrawn its support for an epoch, it never supports this epoch again.
 //   - Promises survive a restart. The supported epochs are saved, but their expirations are not. After a restart, each promise
 //     is assumed to expire at the latest possible time.
-//   - A store is impaired if its disk does not answer or its clock has jumped. It then asks for no support, unless all other
+//   - A store is impaired if its disk does not answer or its clock drifts. It then asks for no support, unless all other
 //     stores are impaired too. It still sends heartbeats and keeps its own promises.
 //   - A store gets support only if it receives the messages of the other store. Each heartbeat contains the time of the last
 //     heartbeat from the other side. If this time is too old, the other side grants nothing. So a leader loses its support if
@@ -106,11 +106,14 @@ type Manager struct {
 	cfg Config
 	// epoch is the greatest epoch that this store has ever used. It is saved.
 	epoch atomic.Uint64
+	// inheritedUntil is the result of hlc.Clock.Elapsed at which the promises of the last process have ended. The clock of a node may
+	// be far behind at its start, and then jump.
+	inheritedUntil int64
 
 	mu struct {
 		sync.Mutex
 		peers map[keys.StoreID]*peerState
-		// beaten is the time of the last call of Beat, as Unix time in µs. pause has the delays of these calls.
+		// beaten is the time of the last call of Beat, by hlc.Clock.Elapsed. pause has the delays of these calls.
 		beaten int64
 		pause  peak
 		// skipped is the time that a test had skipped at the last call of followSkipsLocked.
@@ -135,7 +138,7 @@ type peerState struct {
 	impaired bool
 	watched  bool
 
-	// arrived is the time at which the peer's last heartbeat arrived, as Unix time in µs. late has the delays of its heartbeats.
+	// arrived is the time at which the peer's last heartbeat arrived, by hlc.Clock.Elapsed. late has the delays of its heartbeats.
 	arrived int64
 	late    peak
 	// report is the report in the last heartbeat, or nil. asks means that this heartbeat asked for support. disconnected means
@@ -157,6 +160,7 @@ func New(cfg Config, state []byte) (*Manager, error) {
 		// No promise from before the restart lasts longer than this. The clock does not go back, and no promise was longer than
 		// the duration at that time.
 		until := cfg.Clock.Now().Add(max(duration, cfg.Duration))
+		m.inheritedUntil = cfg.Clock.Elapsed() + duration.Microseconds()
 		for _, p := range m.mu.peers {
 			if p.given.epoch != 0 && !p.given.withdrawn {
 				p.given.until = until
@@ -269,7 +273,7 @@ func (m *Manager) Silent(store keys.StoreID) bool {
 
 // Hears reports whether a heartbeat of another store has arrived within Config.Duration. Support does not matter for this.
 func (m *Manager) Hears(store keys.StoreID) bool {
-	now := m.cfg.Clock.Unskipped()
+	now := m.cfg.Clock.Elapsed()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	p := m.mu.peers[store]
@@ -342,7 +346,7 @@ func (m *Manager) report() *Report {
 	if m.cfg.DiskDelay != nil {
 		r.DiskDelay = m.cfg.DiskDelay()
 	}
-	now := m.cfg.Clock.Unskipped()
+	now := m.cfg.Clock.Elapsed()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.mu.pause.note(now, m.lateness(m.mu.beaten, now))
@@ -364,6 +368,9 @@ func (m *Manager) replaceableLocked(now hlc.Timestamp) bool {
 // Expire withdraws expired support, which includes a write to disk. It returns the time until the next promise can expire, which
 // is at most half of Config.Duration.
 func (m *Manager) Expire() time.Duration {
+	if left := m.inheritedUntil - m.cfg.Clock.Elapsed(); left > 0 {
+		return min(time.Duration(left)*time.Microsecond, m.cfg.Duration/2)
+	}
 	now := m.cfg.Clock.Now()
 	next := now.Add(m.cfg.Duration / 2)
 	var ended []keys.StoreID

@@ -21,6 +21,8 @@ const (
 	Grant
 	// Impaired is a Heartbeat of a store that cannot do the work of a leader. If Until is 0, it does not request support.
 	Impaired
+	// Notice has only a payload.
+	Notice
 )
 
 // Message is a message between the managers of two stores.
@@ -82,7 +84,7 @@ func (m *Message) AppendTo(dst []byte) []byte {
 
 // Decode decodes a message. Payload aliases b.
 func (m *Message) Decode(b []byte) error {
-	if len(b) < messageHeader || b[0]&^hasReport > byte(Impaired) || b[0]&hasReport != 0 && len(b) < messageHeader+reportSize {
+	if len(b) < messageHeader || b[0]&^hasReport > byte(Notice) || b[0]&hasReport != 0 && len(b) < messageHeader+reportSize {
 		return fmt.Errorf("storeliveness: message of unknown form")
 	}
 	*m = Message{

@@ -17,7 +17,7 @@ const (
 	lateFactor = 8
 )
 
-// peak is the greatest duration of the last one or two periods of lateMemory. Times are Unix times in µs.
+// peak is the greatest duration of the last one or two periods of lateMemory. Times are results of hlc.Clock.Elapsed.
 type peak struct {
 	began         int64
 	present, last time.Duration
@@ -49,7 +49,7 @@ func (m *Manager) lateness(before, now int64) time.Duration {
 // noteArrivalLocked records a heartbeat. A silence that has ended the support does not count as a delay, because a partition of the
 // network has the same effect. If the sender was starved, its report says so.
 func (m *Manager) noteArrivalLocked(p *peerState, msg *Message) {
-	now := m.cfg.Clock.Unskipped()
+	now := m.cfg.Clock.Elapsed()
 	if !p.disconnected && !p.given.withdrawing {
 		p.late.note(now, m.lateness(p.arrived, now))
 	}
@@ -62,7 +62,7 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	if p.disconnected || !p.asks {
 		return 0
 	}
-	late := p.late.get(m.cfg.Clock.Unskipped())
+	late := p.late.get(m.cfg.Clock.Elapsed())
 	if p.report != nil {
 		late = max(late, p.report.Pause)
 	}
@@ -72,7 +72,7 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 // Lateness returns the longest recent delay of heartbeats from the most punctual store that this one supports. If the heartbeats of
 // all stores are late, this process is probably starved.
 func (m *Manager) Lateness() (least time.Duration) {
-	now, found := m.cfg.Clock.Unskipped(), false
+	now, found := m.cfg.Clock.Elapsed(), false
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, p := range m.mu.peers {

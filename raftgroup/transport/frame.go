@@ -21,7 +21,7 @@ const MaxMessageSize = 64 << 20
 type Frame struct {
 	From, To keys.StoreID
 	Class    Class
-	Time     hlc.Timestamp
+	Time     hlc.Stamp
 	rest     []byte
 }
 
@@ -45,7 +45,7 @@ func appendFrameHeader(dst []byte, class Class, from, to keys.StoreID) []byte {
 }
 
 // stampFrame sets the timestamp of a frame just before it is sent.
-func stampFrame(frame []byte, ts hlc.Timestamp) {
+func stampFrame(frame []byte, ts hlc.Stamp) {
 	binary.LittleEndian.PutUint64(frame[12:], uint64(ts))
 }
 
@@ -73,7 +73,7 @@ func decodeFrame(b []byte) (Frame, error) {
 		Class: Class(b[1]),
 		From:  keys.StoreID(binary.LittleEndian.Uint32(b[4:])),
 		To:    keys.StoreID(binary.LittleEndian.Uint32(b[8:])),
-		Time:  hlc.Timestamp(binary.LittleEndian.Uint64(b[12:])),
+		Time:  hlc.Stamp(binary.LittleEndian.Uint64(b[12:])),
 		rest:  b[frameHeaderSize:],
 	}
 	for rest := f.rest; len(rest) > 0; {

@@ -49,9 +49,6 @@ type GRPCConfig struct {
 	// SilentAfter is how long a store may be silent before its connections are replaced. After a network partition, TCP itself
 	// may need much longer to detect that a connection is dead. Default 4 s.
 	SilentAfter time.Duration
-	// MaxClockJump limits how far a frame may move the clock past this node's physical time. A frame beyond this limit ends the
-	// stream. Default 10 s.
-	MaxClockJump time.Duration
 }
 
 // GRPC carries messages between nodes over gRPC. It has one stream for each store and class, and one for each Raft snapshot. Each
@@ -102,7 +99,6 @@ const snapshots = numClasses
 func NewGRPC(cfg GRPCConfig) *GRPC {
 	cfg.QueueBytes = cmp.Or(cfg.QueueBytes, 16<<20)
 	cfg.SilentAfter = cmp.Or(cfg.SilentAfter, 4*time.Second)
-	cfg.MaxClockJump = cmp.Or(cfg.MaxClockJump, 10*time.Second)
 	if cfg.Credentials == nil {
 		cfg.Credentials = insecure.NewCredentials()
 	}
@@ -289,10 +285,9 @@ func (t *GRPC) receiveFrames(st grpc.ServerStream, from keys.StoreID, h *Handler
 		if err != nil || f.From != from || f.To != t.cfg.Store {
 			return status.Error(codes.InvalidArgument, "bad frame")
 		}
-		if f.Time.Micros() > t.cfg.Clock.Physical()+t.cfg.MaxClockJump.Microseconds() {
-			return status.Errorf(codes.FailedPrecondition, "clock of %s is %s ahead", from, time.Duration(f.Time.Micros()-t.cfg.Clock.Physical())*time.Microsecond)
+		if err := t.cfg.Clock.Receive(f.Time); err != nil {
+			return status.Errorf(codes.FailedPrecondition, "frame of %s: %v", from, err)
 		}
-		t.cfg.Clock.Update(f.Time)
 		heard.Store(time.Now().UnixNano())
 		class = f.Class
 		h.Frame(&f)
@@ -447,7 +442,7 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 			}
 			openedAt = now
 		}
-		stampFrame(frame, t.cfg.Clock.Now())
+		stampFrame(frame, t.cfg.Clock.Stamp())
 		p.sending.Store(now.UnixNano())
 		err := st.SendMsg(&frame)
 		p.sending.Store(0)

@@ -76,8 +76,8 @@ func newEnd(t *testing.T, b *book, id keys.StoreID, cluster, addr string) *end {
 	b.mu.Unlock()
 	require.NoError(t, e.g.Start(Handler{
 		Frame: func(f *Frame) {
-			if e.clock.Peek() < f.Time {
-				t.Errorf("handler runs at %s, before the frame's %s", e.clock.Peek(), f.Time)
+			if e.clock.Peek() < hlc.Timestamp(f.Time) {
+				t.Errorf("handler runs at %s, before the frame's %s", e.clock.Peek(), hlc.Timestamp(f.Time))
 			}
 			for m, ok := f.Next(); ok; m, ok = f.Next() {
 				e.mu.Lock()
@@ -118,7 +118,7 @@ func TestGRPCFramesInOrder(t *testing.T) {
 	b := newBook()
 	one, two := newEnd(t, b, 1, "c", "127.0.0.1:0"), newEnd(t, b, 2, "c", "127.0.0.1:0")
 	// The receiver's clock follows a clock that is ahead.
-	one.clock.Update(one.clock.Now().Add(5 * time.Second))
+	one.clock.Update(one.clock.Now().Add(time.Second))
 	const n = 5000
 	for i := range n {
 		require.NoError(t, one.g.Send(2, Raft, number(i)))

@@ -154,7 +154,7 @@ func (l *Local) pump(q *queue, to keys.StoreID, class Class) {
 		if !ok {
 			continue
 		}
-		stampFrame(frame, l.clock.Now())
+		stampFrame(frame, l.clock.Stamp())
 		dst.deliver(frame)
 	}
 }
@@ -169,7 +169,7 @@ func (l *Local) deliver(frame []byte) {
 	if err != nil {
 		return
 	}
-	l.clock.Update(f.Time)
+	l.clock.Update(hlc.Timestamp(f.Time))
 	if l.handler.Frame != nil {
 		l.handler.Frame(&f)
 	}

@@ -378,12 +378,12 @@ func (b *Service) discardLayers(ctx context.Context, run *job.Run, place Place, 
 // LaterThanAll returns a whole microsecond above all commits in the cluster that ended before the call. It waits until this
 // timestamp is in the past.
 func (b *Service) LaterThanAll(ctx context.Context) (hlc.Timestamp, error) {
-	wait := b.Clock.MaxOffset() + time.Microsecond
-	at := hlc.FromMicros(b.Clock.Now().Add(wait).Micros())
-	if kv.Sleep(ctx, wait) != nil {
-		return 0, context.Cause(ctx)
+	now, err := b.Clock.Present(ctx)
+	if err != nil {
+		return 0, err
 	}
-	b.Clock.Update(at)
+	at := hlc.FromMicros(now.Micros() + 1)
+	b.Clock.Pass(at)
 	return at, nil
 }
 

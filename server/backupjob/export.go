@@ -42,7 +42,7 @@ type exportRequest struct {
 type exportReply struct {
 	Files []backup.File `json:"files"`
 	// Now is the node's clock after it has read the spans.
-	Now hlc.Timestamp `json:"now"`
+	Now hlc.Stamp `json:"now"`
 }
 
 // ExportForPeer writes files for the node that coordinates a layer.
@@ -58,7 +58,7 @@ func (b *Service) ExportForPeer(ctx context.Context, req exportRequest) (reply e
 		}
 	}
 	reply.Files, err = b.Export(ctx, loc.NewWriter(req.Layer), req.Layer.After, req.Layer.UpTo, req.Spans, req.Stuck)
-	reply.Now = b.Clock.Now()
+	reply.Now = b.Clock.Stamp()
 	return reply, err
 }
 

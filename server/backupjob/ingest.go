@@ -37,7 +37,7 @@ type ingestRequest struct {
 type ingestReply struct {
 	Tally clone.Tally `json:"tally"`
 	// Now is the node's clock after its last write.
-	Now hlc.Timestamp `json:"now"`
+	Now hlc.Stamp `json:"now"`
 	// Code and Message describe an error of the backup, which ends the job.
 	Code    sqlstate.Code `json:"code,omitempty"`
 	Message string        `json:"message,omitempty"`
@@ -58,7 +58,7 @@ func (b *Service) IngestForPeer(ctx context.Context, req ingestRequest) (reply i
 	if e, ok := errors.AsType[*sqlstate.Error](err); ok && ctx.Err() == nil {
 		reply.Code, reply.Message, err = e.Code, e.Message, nil
 	}
-	reply.Now = b.Clock.Now()
+	reply.Now = b.Clock.Stamp()
 	return reply, err
 }
 
@@ -136,10 +136,12 @@ func (o backupOrigin) ingestOn(ctx context.Context, node keys.NodeID, parts []cl
 	ctx, cancel := context.WithTimeout(ctx, exportTimeout)
 	defer cancel()
 	reply, err := peer.Call[ingestReply](ctx, o.b.Peers.Send, node, CallIngest, ingestRequest{o.place, o.snapshot.Time, parts})
+	if err == nil {
+		err = o.b.Clock.Receive(reply.Now)
+	}
 	if err != nil {
 		return none, fmt.Errorf("restore a part on %s: %w", node, err)
 	}
-	o.b.Clock.Update(reply.Now)
 	if reply.Message != "" {
 		return none, sqlstate.New(reply.Code, "%s", reply.Message)
 	}

@@ -161,13 +161,15 @@ func (w *layerWriter) exportOn(ctx context.Context, node keys.NodeID, t *exportT
 	req := w.request
 	req.Spans = t.spans
 	reply, err := peer.Call[exportReply](ctx, w.b.Peers.Send, node, CallExport, req)
+	if err == nil {
+		err = w.b.Clock.Receive(reply.Now)
+	}
 	if err != nil {
 		if req.Layer.Kind != backup.Archive { // this would fill the log
 			w.b.Log.Info("another node cannot write its part of a backup, so this node writes it, which takes longer", "other", node, "reason", err)
 		}
 		return false
 	}
-	w.b.Clock.Update(reply.Now)
 	t.files = reply.Files
 	return true
 }

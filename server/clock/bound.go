@@ -7,32 +7,43 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/kv/timesync"
 	"github.com/spanlite/spanlite/server/peer"
 )
 
-// Open starts the clock above all timestamps that the node has used before. The caller must then run KeepBound.
-func (k *Keeper) Open(ctx context.Context) error {
-	bound, mark, err := readClockFile(k.FS, k.Dir)
+// Open starts the clock above all timestamps that the node has used before. others has the addresses of the other nodes. The caller
+// must then run KeepBound.
+func (k *Keeper) Open(ctx context.Context, others []string) error {
+	saved, err := readClockFile(k.FS, k.Dir)
+	if err == nil && len(others) == 0 {
+		err = replica.List(k.Engine, func(s replica.Summary) error {
+			if s.Desc.RangeID == keys.MetaRangeID && len(s.Desc.Replicas) == 1 {
+				k.Clock.SetAlone()
+			}
+			return nil
+		})
+	}
 	if err != nil {
 		return fmt.Errorf("--store=%s: %w", k.Dir, err)
 	}
-	k.mark.Store(mark)
-	if err := k.compareClock(ctx, bound); err != nil {
-		return err
+	k.mark.Store(saved.Mark)
+	k.wantedEra.Store(saved.Era)
+	k.newEra = make(chan struct{}, 1)
+	if !k.Clock.Alone() {
+		k.learnTime(ctx, saved.Bound, others)
 	}
-	if bound, err = k.checkClockBound(ctx, bound); err != nil {
-		return err
-	}
-	if err := k.passClockBound(ctx, bound); err != nil {
+	if err := k.passClockBound(ctx, saved.Bound); err != nil {
 		return err
 	}
 	if err := WriteBound(k.FS, k.Dir, k.Clock.Peek()); err != nil {
@@ -45,17 +56,17 @@ func (k *Keeper) Open(ctx context.Context) error {
 	if err := k.raiseClockBound(f); err != nil {
 		return fmt.Errorf("--store=%s: %w", k.Dir, errors.Join(err, f.Close()))
 	}
-	k.bound = f
+	k.file = f
 	return nil
 }
 
 // ClockFile is the file with an upper bound of all timestamps that this node has issued. After a restart, the clock starts above
 // the bound, even if the machine's clock was set back. The mark counts how often the bound was raised, so it shows that a store has
-// gone back in time (package roster). Both are little-endian. A file without a mark has the mark 0.
+// gone back in time (package roster). The era is the highest one that the node has seen (package timesync). All are little-endian.
 //
-//	+-----------+----------+
-//	| bound u64 | mark u64 |
-//	+-----------+----------+
+//	+-----------+----------+---------+
+//	| bound u64 | mark u64 | era u64 |
+//	+-----------+----------+---------+
 const ClockFile = "clock-bound"
 
 // Every boundEvery, the node stores a bound that is boundAhead in the future. Both times are short, because a restart after a
@@ -65,15 +76,39 @@ const (
 	boundEvery = 400 * time.Millisecond
 )
 
-// passClockBound waits until the clock is above the stored bound. Setting the clock forward instead would also move the clocks of
-// other nodes forward, and promises that last until a timestamp, such as support, would last longer. passClockBound does this
-// only if the machine's clock was set back, because the wait could then be very long.
+// askWait is how long a starting node waits for the time of other nodes. Heartbeats bring it later anyway.
+const askWait = 500 * time.Millisecond
+
+// learnTime sets the clock of a node with peers. The machine's wall clock may be wrong, so it only decides whether the bound has passed.
+func (k *Keeper) learnTime(ctx context.Context, bound hlc.Timestamp, others []string) {
+	k.Clock.Adjust(func(i *hlc.Interval) {
+		stored := k.Clock.Unskipped(bound)
+		i.Earliest = max(i.Earliest, min(max(i.At+i.WallLead, stored-boundAhead), stored))
+	})
+	ctx, cancel := context.WithTimeout(ctx, askWait)
+	defer cancel()
+	var wg sync.WaitGroup
+	for _, addr := range others {
+		wg.Go(func() {
+			if s, err := peer.Call[hlc.Stamp](ctx, k.Send, addr, Call, peer.None{}); err == nil && s.Synchronized() && k.Clock.Receive(s) == nil {
+				cancel()
+			}
+		})
+	}
+	wg.Wait()
+}
+
+// passClockBound waits until the clock is above the stored bound. A lone node does not wait if the machine's clock was set back,
+// because this could take very long.
 func (k *Keeper) passClockBound(ctx context.Context, bound hlc.Timestamp) error {
 	ahead := time.Duration(bound.Micros()-k.Clock.Physical()) * time.Microsecond
 	switch {
 	case ahead <= 0:
-	case ahead > boundAhead+k.MaxOffset:
+	case ahead > 2*boundAhead && k.Clock.Alone():
 		k.Log.Warn("the machine's clock was set back since the last run, so the node continues from its last timestamp; check NTP", aboutClock, "by", ahead)
+	case ahead > 2*boundAhead:
+		k.Log.Warn("this node has used later timestamps than the others have now, so its start waits; check NTP", aboutClock, "for", ahead)
+		fallthrough
 	default:
 		if kv.Sleep(ctx, ahead) != nil {
 			return context.Cause(ctx)
@@ -83,47 +118,65 @@ func (k *Keeper) passClockBound(ctx context.Context, bound hlc.Timestamp) error 
 	return nil
 }
 
-// readClockFile returns the contents of ClockFile, or zeros if there is none.
-func readClockFile(fs vfs.FS, dir string) (bound hlc.Timestamp, mark uint64, err error) {
+// contents has the fields of ClockFile.
+type contents struct {
+	Bound     hlc.Timestamp
+	Mark, Era uint64
+}
+
+// readClockFile returns zeros for a new store.
+func readClockFile(fs vfs.FS, dir string) (c contents, err error) {
 	f, err := fs.Open(fs.PathJoin(dir, ClockFile))
 	if errors.Is(err, os.ErrNotExist) {
-		return 0, 0, nil // a new store
+		return c, nil
 	} else if err != nil {
-		return 0, 0, err
+		return c, err
 	}
 	defer f.Close()
 	b, err := io.ReadAll(f)
-	switch {
-	case err != nil:
-		return 0, 0, err
-	case len(b) == 16:
-		mark = binary.LittleEndian.Uint64(b[8:])
-	case len(b) != 8:
-		return 0, 0, fmt.Errorf("%s is damaged: %d bytes", ClockFile, len(b))
+	if err != nil {
+		return c, err
 	}
-	return hlc.Timestamp(binary.LittleEndian.Uint64(b)), mark, nil
+	if n, err := binary.Decode(b, binary.LittleEndian, &c); err != nil || n != len(b) {
+		return c, fmt.Errorf("%s is damaged: %d bytes", ClockFile, len(b))
+	}
+	return c, nil
 }
 
-func encodeClockFile(bound hlc.Timestamp, mark uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(bound)), mark)
+func (c contents) encode() []byte {
+	b, _ := binary.Append(nil, binary.LittleEndian, c) // all fields have a fixed size
+	return b
 }
 
 // ReadMark returns the stored mark.
 func ReadMark(fs vfs.FS, dir string) (uint64, error) {
-	_, mark, err := readClockFile(fs, dir)
-	return mark, err
+	c, err := readClockFile(fs, dir)
+	return c.Mark, err
+}
+
+// Era implements timesync.Disk.
+func (k *Keeper) Era() timesync.Era { return timesync.Era(k.era.Load()) }
+
+// StoreEra implements timesync.Disk.
+func (k *Keeper) StoreEra(era timesync.Era) {
+	k.wantedEra.Store(uint64(era))
+	select {
+	case k.newEra <- struct{}{}:
+	default:
+	}
 }
 
 // Mark returns the last mark that is durable.
 func (k *Keeper) Mark() uint64 { return k.mark.Load() }
 
-// WriteBound stores a bound durably. It keeps the mark.
+// WriteBound stores a bound durably. It keeps the other fields.
 func WriteBound(fs vfs.FS, dir string, ts hlc.Timestamp) error {
-	mark, err := ReadMark(fs, dir)
+	c, err := readClockFile(fs, dir)
 	if err != nil {
 		return err
 	}
-	return storage.ReplaceFile(fs, dir, ClockFile, encodeClockFile(ts, mark))
+	c.Bound = ts
+	return storage.ReplaceFile(fs, dir, ClockFile, c.encode())
 }
 
 // raiseClockBound stores a bound that is boundAhead in the future. It overwrites the open file f, which costs much less than a new
@@ -131,85 +184,33 @@ func WriteBound(fs vfs.FS, dir string, ts hlc.Timestamp) error {
 func (k *Keeper) raiseClockBound(f vfs.File) error {
 	k.DiskWatch.Begin(time.Now())
 	defer func() { k.DiskWatch.End(time.Now()) }()
-	bound, mark := k.Clock.Peek().Add(boundAhead), k.mark.Load()+1
-	if _, err := f.WriteAt(encodeClockFile(bound, mark), 0); err != nil {
+	c := contents{k.Clock.Peek().Add(boundAhead), k.mark.Load() + 1, k.wantedEra.Load()}
+	if _, err := f.WriteAt(c.encode(), 0); err != nil {
 		return err
 	}
 	if err := f.SyncData(); err != nil {
 		return err
 	}
-	k.Clock.SetBound(bound)
-	k.mark.Store(mark)
+	k.Clock.SetBound(c.Bound)
+	k.mark.Store(c.Mark)
+	k.era.Store(c.Era)
 	return nil
 }
 
 // KeepBound updates the stored bound until ctx ends or a write fails.
 func (k *Keeper) KeepBound(ctx context.Context) error {
-	f := k.bound
+	f := k.file
 	defer f.Close()
 	for next := tick.After(boundEvery); ; {
 		select {
 		case <-next:
 			next = tick.After(boundEvery) // before the sync, so that the next one follows a slow one at once
-			if err := k.raiseClockBound(f); err != nil {
-				return fmt.Errorf("store the clock bound: %w", err)
-			}
+		case <-k.newEra:
 		case <-ctx.Done():
 			return nil
 		}
-	}
-}
-
-// A clock bound is discarded if it comes from a wrong clock. If a node starts alone while its machine's clock is years
-// ahead, it cannot notice this, and stores a bound that is years ahead too. When the clock is corrected, the node would start at
-// this bound, and the other nodes would refuse its messages for years.
-//
-// The bound only prevents that a timestamp is issued twice. It is not needed if no timestamp from the wrong time has left the
-// node. The clocks of the other nodes show whether one has: nodes refuse messages that are ahead by more than hopeless, so
-// if a node has accepted such a timestamp, its own clock is ahead too.
-
-// checkClockBound returns the bound that the clock must pass. Usually, this is the stored bound. If the stored bound is far in
-// the future, checkClockBound asks all other nodes and waits for their answers. If no node has accepted a timestamp from that
-// time, it returns zero.
-func (k *Keeper) checkClockBound(ctx context.Context, bound hlc.Timestamp) (hlc.Timestamp, error) {
-	latest := hlc.FromMicros(k.Clock.Physical()).Add(hopeless)
-	if bound <= latest {
-		return bound, nil
-	}
-	addrs := k.Known
-	if len(addrs) == 0 {
-		return bound, nil
-	}
-	// If this node has the only replica of a range, it may have written timestamps from the wrong time.
-	only := false
-	if err := replica.List(k.Engine, func(s replica.Summary) error {
-		only = only || len(s.Desc.Replicas) == 1
-		return nil
-	}); err != nil || only {
-		return bound, err
-	}
-	for warned := false; ; warned = true {
-		silent := ""
-		for _, addr := range addrs {
-			at, err := peer.CallWithin[hlc.Timestamp](ctx, compareWait, k.Dialer.CallAddr, addr, Call, peer.None{})
-			switch {
-			case err != nil:
-				silent = addr
-			case at > latest.Add(hopeless):
-				return bound, nil // the cluster has accepted timestamps from the wrong time
-			}
-		}
-		if silent == "" {
-			k.Log.Warn("the machine's clock was far ahead in the last run; no other node has followed it, so this node starts", aboutClock, "bound", bound.Time())
-			return 0, nil
-		}
-		if !warned {
-			k.WaitFor(fmt.Sprintf("The clock of this node was wrong when it ran last. It waits for the node at %s to confirm that no other node has followed.", silent))
-			k.Log.Warn("the machine's clock was far ahead in the last run, so this node cannot start until all others confirm that they have not followed it", aboutClock,
-				"bound", bound.Time(), "silent", silent, "otherwise", "stop this node and run '"+k.RebuildCommand(addrs[0])+"'")
-		}
-		if kv.Sleep(ctx, 500*time.Millisecond) != nil {
-			return 0, context.Cause(ctx)
+		if err := k.raiseClockBound(f); err != nil {
+			return fmt.Errorf("store the clock bound: %w", err)
 		}
 	}
 }

@@ -1,5 +1,5 @@
-// Package clock keeps the clock of a node right. It starts the clock above every timestamp that the node has used before a restart
-// (bound.go), and compares it with the clocks of the other nodes (compare.go). It also reads these for snapshots (rounds.go).
+// Package clock starts the clock of a node above every timestamp that the node has used before a restart (bound.go). It also stops the node's
+// service while its clock drifts. Package timesync keeps the clock right in between.
 package clock
 
 import (
@@ -11,55 +11,82 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// Call asks a node for the latest timestamp that it has issued or accepted.
+// Call asks a node for an hlc.Stamp.
 const Call = "node.clock"
-
-// Request is the argument of Call.
-type Request struct {
-	// Clock is the time of the caller. The node moves its clock there, unless it is too far ahead.
-	Clock hlc.Timestamp `json:",omitzero"`
-	// Snapshot is at most Clock. From now on, the node must commit above it (txn.DB.NoteSnapshot).
-	Snapshot hlc.Timestamp `json:",omitzero"`
-}
 
 // Keeper keeps the clock of one node. Open must be called first.
 type Keeper struct {
 	Clock *hlc.Clock
-	// MaxOffset is the largest permitted difference between the clocks of two nodes.
-	MaxOffset time.Duration
 	// FS and Dir are the folder of the store. DiskWatch measures the writes to it.
 	FS        vfs.FS
 	Dir       string
 	DiskWatch *doctor.DiskWatch
 	Engine    *storage.Engine
-	Dialer    *rpc.Dialer
+	Send      peer.Transport[string]
 	Log       *slog.Logger
-	// Known are the addresses of the other nodes at the start. Joins says that the node is meant to be one of several.
-	Known []string
-	Joins bool
-	// WaitFor tells clients what the start is waiting for.
-	WaitFor func(what string)
-	// RebuildCommand returns the command that replaces the node's store with the help of the node at an address.
-	RebuildCommand func(addr string) string
 
-	bound vfs.File
-	// mark is the last mark that is durable.
-	mark atomic.Uint64
+	file vfs.File
+	// mark and era are the last values that are durable. newEra receives a value when wantedEra has changed.
+	mark, era, wantedEra atomic.Uint64
+	newEra               chan struct{}
 }
 
-// Service is the work that a node must give up while its clock is wrong.
+// Service is the work that a node must give up while its clock drifts.
 type Service struct {
-	// Others returns the addresses of the other nodes.
-	Others func() []string
 	// Refuse makes all statements fail with an error, or ends this state if it is nil.
 	Refuse func(*sqlstate.Error)
 	// Drain gives the node's leases away. Undrain lets it take leases again.
 	Drain   func(context.Context) error
 	Undrain func()
+}
+
+const watchEvery = time.Second
+
+var aboutClock = events.About(events.Clock, nil)
+
+// Watch makes statements fail with 57P03 while the clock drifts, and keeps leases away. The guarantees do not depend on it, because
+// such a clock is not synchronized. Watch returns when ctx ends.
+func (k *Keeper) Watch(ctx context.Context, s Service) {
+	for stopped := false; ; {
+		select {
+		case <-tick.After(watchEvery):
+		case <-ctx.Done():
+			return
+		}
+		drifts := k.Clock.Drifts()
+		switch {
+		case drifts && !stopped:
+			s.Refuse(sqlstate.New(sqlstate.CannotConnectNow, "the clock of this node runs too fast or too slow").
+				WithDetail("Its rate differs from those of most other nodes by more than %d ppm, or it has stood still.", 2*hlc.MaxDrift).
+				WithHint("Use another node. This one serves again when its clock has been steady for ten seconds."))
+			k.Log.Error("this node refuses statements and gives its leases away, because its clock runs too fast or too slow; check the machine's clock source", aboutClock)
+		case stopped && !drifts:
+			s.Refuse(nil)
+			s.Undrain()
+			k.Log.Info("the clock agrees with the other nodes, so this node serves statements again", aboutClock)
+		}
+		if stopped = drifts; stopped { // the node may have got new leases
+			ctx, cancel := context.WithTimeout(ctx, watchEvery)
+			_ = s.Drain(ctx)
+			cancel()
+		}
+	}
+}
+
+// LogEra implements timesync.Config.Began.
+func (k *Keeper) LogEra(lag time.Duration) {
+	switch lag = lag.Round(time.Second); {
+	case lag > 0:
+		k.Log.Info("the cluster's time has jumped forward to the clocks of most machines", aboutClock, "by", lag)
+	case lag < 0:
+		k.Log.Warn("the clocks of most machines are behind, so the cluster's time runs 10 % slower until they have caught up; check NTP", aboutClock, "by", -lag)
+	}
 }

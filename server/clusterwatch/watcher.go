@@ -42,7 +42,7 @@ type Config struct {
 	Nodes func() []liveness.Status
 	// Ready reports whether this node has started. Until then, Nodes may return the states that an earlier process has saved.
 	Ready func() bool
-	// Impaired reports whether the last heartbeat of a store said that its disk hangs, or that its clock has jumped.
+	// Impaired reports whether the last heartbeat of a store said that its disk hangs, or that its clock is faulty.
 	Impaired func(keys.StoreID) bool
 	// DiskFailed reports whether the process of a node has said that it ends because of its disk.
 	DiskFailed func(node keys.NodeID, startedMicros int64) bool
@@ -216,7 +216,7 @@ func (w *Watcher) reportImpairment(n *node, s liveness.Status) {
 			n.impairedSince = time.Now()
 		}
 		if n.impairedLooks == looksImpaired {
-			w.say(slog.LevelWarn, s, "%s has reported a hanging disk or a jump of its clock since %s: the other nodes work without it; its log has the cause",
+			w.say(slog.LevelWarn, s, "%s has reported a hanging disk or a faulty clock since %s: the other nodes work without it; its log has the cause",
 				s.Node, clock(n.impairedSince))
 		}
 	default:

@@ -168,7 +168,7 @@ func TestBadDisk(t *testing.T) {
 		require.Empty(t, m.after(2*time.Second, func() { m.impaired = 3 }))
 		require.Empty(t, m.after(8*time.Second, func() { m.impaired = 0 }))
 		require.Equal(t, []string{
-			"WARN n3 has reported a hanging disk or a jump of its clock since " + at(11) + ": the other nodes work without it; its log has the cause",
+			"WARN n3 has reported a hanging disk or a faulty clock since " + at(11) + ": the other nodes work without it; its log has the cause",
 		}, m.after(80*time.Second, func() { m.impaired = 3 }))
 		require.Equal(t, []string{"INFO n3 works again after 1m20s: its replicas catch up"}, m.after(10*time.Second, func() { m.impaired = 0 }))
 		require.Equal(t, []string{"WARN n3 has stopped at " + at(100) + ", because its disk has failed: repair the disk, or replace the node"},

@@ -123,7 +123,7 @@ func checkDisks(e *exam) {
 		case n.DiskFailed:
 			f = e.report(Warning, "disk-failed", n.ID, "%s has stopped because its disk has failed.", n.ID)
 		case n.hangs() && n.Vitals == nil:
-			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock has jumped.", n.ID)
+			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock is faulty.", n.ID)
 		case n.hangs():
 			f = e.report(severity, "disk-hangs", n.ID, "The disk of %s has not finished a write for %s.", n.ID, period(n.Vitals.Disk.Waiting))
 		case n.Vitals != nil && n.Vitals.Disk.Usual >= slowSync:

@@ -16,7 +16,7 @@ func ago(d time.Duration) time.Time { return now.Add(-d) }
 // healthy returns the facts of a cluster without findings.
 func healthy(nodes int) Facts {
 	f := Facts{
-		Now: now, MaxOffset: 250 * time.Millisecond, GCTTL: 4 * time.Hour,
+		Now: now, GCTTL: 4 * time.Hour,
 		Work: &Work{Schedules: []Schedule{{Job: 7, Last: ago(time.Minute), Next: now.Add(59 * time.Minute), RestorableTo: ago(time.Minute)}}},
 	}
 	for id := range NodeID(nodes) {
@@ -133,17 +133,23 @@ func TestExamine(t *testing.T) {
 		{"hanging disk of the only node", 1, func(f *Facts) { f.n(1).Vitals.Disk.Waiting = 5 * time.Second },
 			"critical disk-hangs 1: The disk of n1 has not finished a write for 5 seconds."},
 		{"hanging node", 3, func(f *Facts) { f.n(2).Vitals, f.n(2).Impaired = nil, true },
-			"warning disk-hangs 2: n2 reports that its disk does not answer, or that its clock has jumped."},
+			"warning disk-hangs 2: n2 reports that its disk does not answer, or that its clock is faulty."},
 		{"hanging disk and dead node", 3, func(f *Facts) { f.kill(3); f.n(2).Vitals.Disk.Waiting = 5 * time.Second },
 			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
 			warning node-down 3: n3 has been down for 12 seconds.
 			warning disk-hangs 2: The disk of n2 has not finished a write for 5 seconds.`},
 
-		{"inexact measurement", 3, func(f *Facts) { f.n(2).Clock = &Clock{300 * ms, 290 * ms} }, ""},
-		{"drifting clock", 3, func(f *Facts) { f.n(2).Clock.Ahead = 150 * ms },
-			"warning clock 2: The clock of n2 is 150 ms ahead of the others, and the node stops serving at 200 ms."},
-		{"own clock is wrong", 3, func(f *Facts) { f.n(2).Clock.Ahead, f.n(3).Clock.Ahead = 3*time.Second, 3*time.Second },
-			"critical clock 1: The clock of n1 is 3 seconds behind the others, so the node refuses statements."},
+		{"inexact measurement", 3, func(f *Facts) { f.n(2).Clock = &Clock{Error: 300 * ms, Bound: 290 * ms} }, ""},
+		{"wrong clock", 3, func(f *Facts) { f.n(2).Clock.Error = -3 * time.Second },
+			"warning clock 2: The clock of n2 is 3 seconds behind the cluster's time, which the node uses instead."},
+		{"no interval", 3, func(f *Facts) {
+			f.n(1).Clock.Synchronized, f.n(3).Clock.Synchronized, f.n(2).Up = true, true, time.Hour
+		},
+			"warning clock 2: n2 does not know the cluster's time, so it serves no requests."},
+		{"wide interval", 3, func(f *Facts) { f.n(2).Clock.Bound = 400 * ms },
+			"warning clock 2: n2 knows the time only to within 400 ms, and stops serving at 500 ms."},
+		{"drifting clock", 3, func(f *Facts) { f.n(1).Clock.Drifts = true },
+			"critical clock 1: The clock of n1 runs too fast or too slow, so the node refuses statements."},
 		{"certificates", 3, func(f *Facts) {
 			f.n(2).Vitals.NodeExpiry = now.Add(3 * time.Hour)
 			f.n(1).Vitals.AuthorityExpiry, f.n(3).Vitals.AuthorityExpiry = now.AddDate(0, 0, 20), now.AddDate(0, 0, 20)

@@ -18,8 +18,8 @@ type Facts struct {
 	Voters []NodeID
 	// Stranded counts the ranges whose replicas are all on nodes that are down. No node has them in its Vitals.
 	Stranded int
-	// MaxOffset and GCTTL are the flags of the node that has collected the facts.
-	MaxOffset, GCTTL time.Duration
+	// GCTTL is the flag of the node that has collected the facts.
+	GCTTL time.Duration
 	// Unfinalized is true if the cluster version is lower than the release of this node permits.
 	Unfinalized bool
 	// UnreadableObjects counts the objects of the catalog whose definitions cannot be read.
@@ -61,7 +61,7 @@ type Node struct {
 	Silent time.Duration
 	// Up is how long the node has run, at least.
 	Up time.Duration
-	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock has jumped.
+	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock drifts.
 	Impaired bool
 	// DiskFailed is true if the node has ended because its disk returned an error.
 	DiskFailed bool
@@ -85,8 +85,11 @@ type Node struct {
 // Lingers reports whether a node is still being decommissioned, although it is down or has no replicas.
 func (n Node) Lingers() bool { return n.State == Decommissioning && (n.Down || n.Replicas == 0) }
 
-// Clock says how far the clock of a node is ahead of that of the node that has collected the facts.
-type Clock struct{ Ahead, Error time.Duration }
+// Clock is timesync.Status.
+type Clock struct {
+	Synchronized, Drifts bool
+	Bound, Error         time.Duration
+}
 
 // Vitals is the answer of a node about itself. It travels between nodes as JSON.
 type Vitals struct {

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
 )
 
 // restart is the command that starts a node, or starts it again, if it was installed as docs/install.md describes.
@@ -129,37 +131,31 @@ func checkDecommissions(e *exam) {
 	}
 }
 
-// A clock is reported when it differs from the median by clockWarnPercent of --max-offset. Its node stops serving at
-// clockStopPercent.
-const clockWarnPercent, clockStopPercent = 40, 80
+// These are the largest values that are not reported. The bound is above the round trip between most regions.
+const clockErrorMax, clockBoundMax = 250 * time.Millisecond, 350 * time.Millisecond
 
 func checkClocks(e *exam) {
-	measured := e.nodes(func(n Node) bool { return n.Clock != nil && !n.Down })
-	if len(measured) < 2 {
-		return
-	}
-	var clocks []Clock
-	for _, n := range measured {
-		clocks = append(clocks, *n.Clock)
-	}
-	slices.SortFunc(clocks, func(a, b Clock) int { return int(a.Ahead - b.Ahead) })
-	median := clocks[(len(clocks)-1)/2]
-	for _, n := range measured {
-		ahead, direction := n.Clock.Ahead-median.Ahead, "ahead of"
-		if ahead < 0 {
-			direction = "behind"
+	known := len(e.nodes(func(n Node) bool { return n.Clock != nil && n.Clock.Synchronized })) > len(e.Nodes)/2
+	for _, n := range e.nodes(func(n Node) bool { return n.Clock != nil && !n.Down }) {
+		switch c := n.Clock; {
+		case c.Drifts:
+			e.report(Critical, "clock", n.ID, "The clock of %s runs too fast or too slow, so the node refuses statements.", n.ID).
+				remedy("cat /sys/devices/system/clocksource/clocksource0/current_clocksource").
+				hint("Run this %s. Choose another clock source, or replace the machine.", n.place())
+		case c.Bound > clockBoundMax:
+			e.report(Warning, "clock", n.ID, "%s knows the time only to within %s, and stops serving at %s.", n.ID, period(c.Bound), period(hlc.MaxWidth)).
+				remedy("spanlite node status").hint("Check the network and the processor load %s.", n.place())
+		case !c.Synchronized && known && n.Up > 10*time.Second:
+			e.report(Warning, "clock", n.ID, "%s does not know the cluster's time, so it serves no requests.", n.ID).
+				remedy("spanlite node status").hint("Check the network and the log %s.", n.place())
+		case c.Error.Abs()-c.Bound/2 > clockErrorMax:
+			direction := "ahead of"
+			if c.Error < 0 {
+				direction = "behind"
+			}
+			e.report(Warning, "clock", n.ID, "The clock of %s is %s %s the cluster's time, which the node uses instead.", n.ID, period(c.Error.Abs()), direction).
+				remedy("chronyc makestep").hint("Run this %s. Logs and certificates still use the machine's clock.", n.place())
 		}
-		var f *Finding
-		switch certain := ahead.Abs() - n.Clock.Error - median.Error; {
-		case certain > e.MaxOffset*clockStopPercent/100:
-			f = e.report(Critical, "clock", n.ID, "The clock of %s is %s %s the others, so the node refuses statements.", n.ID, period(ahead.Abs()), direction)
-		case certain > e.MaxOffset*clockWarnPercent/100:
-			f = e.report(Warning, "clock", n.ID, "The clock of %s is %s %s the others, and the node stops serving at %s.",
-				n.ID, period(ahead.Abs()), direction, period(e.MaxOffset*clockStopPercent/100))
-		default:
-			continue
-		}
-		f.remedy("chronyc makestep").hint("Run this %s, and make sure that all machines use the same time servers.", n.place())
 	}
 }
 

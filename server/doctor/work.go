@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
 )
 
 const (
@@ -152,7 +154,7 @@ func checkHistory(e *exam) {
 			from = n.Vitals.HistoryFrom
 		}
 	}
-	if kept := e.Now.Sub(from); kept < e.GCTTL-e.MaxOffset {
+	if kept := e.Now.Sub(from); kept < e.GCTTL-hlc.MaxWidth {
 		e.report(Warning, "history-lost", 0, "Some tables have only the history of the last %s, instead of %s. AS OF SYSTEM TIME and UNDROP fail for earlier times.",
 			period(kept), period(e.GCTTL)).
 			statement("SELECT * FROM spanlite_events WHERE kind = 'disk'").

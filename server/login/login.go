@@ -23,7 +23,7 @@ import (
 
 	"github.com/xdg-go/scram"
 
-	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -62,7 +62,7 @@ var errNoPart = errors.New("this program has no client for the method; embedded 
 
 // Authenticator implements pgwire.Authenticator. It is safe for concurrent use.
 type Authenticator struct {
-	Time    *tick.Clock
+	Clock   *hlc.Clock
 	Catalog catalog.Source
 	Secrets *secret.Keyring
 	Log     *slog.Logger
@@ -264,7 +264,7 @@ func (a *Authenticator) Credentials(user string) (scram.StoredCredentials, bool,
 	ctx, cancel := context.WithTimeout(context.Background(), authTimeout)
 	defer cancel()
 	role, err := a.role(ctx, user)
-	if err != nil || role == nil || user == sql.RootUser || !role.Login || role.Password == "" || Expired(role, a.Time.Now()) {
+	if err != nil || role == nil || user == sql.RootUser || !role.Login || role.Password == "" || Expired(role, a.Clock.Date()) {
 		return scram.StoredCredentials{}, false, err
 	}
 	verifier, err := parseVerifier(role.Password)

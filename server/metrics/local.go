@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/kv/timesync"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -39,7 +40,7 @@ type Local struct {
 	TableWaits *histogram.Durations
 
 	MaxConnections int
-	MaxOffset      time.Duration
+	Clock          func() timesync.Status
 	// Connections returns the number of SQL clients.
 	Connections func() int
 	// Disk returns the size and the free space of the store's file system, in bytes.
@@ -105,19 +106,15 @@ func (l Local) reportSQL(r *report) {
 }
 
 func (l Local) reportPeers(r *report) {
-	alive := map[string]bool{}
 	for _, s := range l.Nodes.Snapshot() {
 		if node := s.Node.String(); s.State != liveness.Decommissioned {
-			alive[node] = s.Alive
 			r.gauge("node_live", "1 if this node receives heartbeats from the other node, otherwise 0.", oneIf(s.Alive), "node", node)
 		}
 	}
-	r.gauge("clock_offset_max_seconds", "Largest permitted difference between the clocks of two nodes, in seconds.", l.MaxOffset.Seconds())
-	for _, o := range l.Dialer.Offsets() {
-		if node := o.Node.String(); alive[node] {
-			r.gauge("clock_offset_seconds", "How far the clock of another node is ahead of this one's, in seconds.", o.Offset.Seconds(), "node", node)
-		}
-	}
+	clock := l.Clock()
+	r.gauge("clock_synchronized", "1 if this node knows the cluster's time, otherwise 0.", oneIf(clock.Synchronized))
+	r.gauge("clock_bound_seconds", "Width of this node's interval of the cluster's time, in seconds.", clock.Bound.Seconds())
+	r.gauge("clock_offset_seconds", "How far this machine's clock is ahead of the cluster's time, in seconds.", clock.Error.Seconds())
 	s := l.Transport.Stats()
 	r.counter("transport_messages_total", "Messages sent to other stores.", float64(s.Messages))
 	r.counter("transport_frames_total", "Batches of messages sent to other stores.", float64(s.Frames))

@@ -1,19 +1,60 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// clock is the clock of a node. It shows the time of the test plus a skew.
-type clock struct{ skew atomic.Int64 }
+// clock implements hlc.Machine with the time of the test. Its zero value is right.
+type clock struct {
+	mu     sync.Mutex // serializes changes
+	errors atomic.Pointer[clockErrors]
+}
 
-func (c *clock) get() time.Duration { return time.Duration(c.skew.Load()) }
+// clockErrors describes a machine's clocks. At the time since, the monotonic clock was ahead by gained.
+type clockErrors struct {
+	skew, since, gained time.Duration
+	drift               hlc.PPM
+}
 
-// SkewClock sets the clock of a node to the time of the test plus skew. The clocks of two nodes may differ by Options.MaxOffset.
+func (c *clock) Wall() time.Duration {
+	wall, _ := c.Now()
+	return wall
+}
+
+func (c *clock) Now() (wall, monotonic time.Duration) {
+	now, e := time.Duration(time.Now().UnixNano()), c.errors.Load()
+	if e == nil {
+		return now, now
+	}
+	return now + e.skew, now + e.gained + e.drift.Of(now-e.since)
+}
+
+func (c *clock) Nap(time.Duration) bool { return false }
+
+func (c *clock) change(f func(*clockErrors)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e, now := *cmp.Or(c.errors.Load(), new(clockErrors)), time.Duration(time.Now().UnixNano())
+	e.since, e.gained = now, e.gained+e.drift.Of(now-e.since)
+	f(&e)
+	c.errors.Store(&e)
+}
+
+// SkewClock sets the wall clock of a node's machine to the time of the test plus skew. The cluster follows the majority of these clocks.
 func (c *Cluster) SkewClock(node int, skew time.Duration) {
-	c.member(node).clock.skew.Store(int64(skew))
+	c.member(node).clock.change(func(e *clockErrors) { e.skew = skew })
+}
+
+// DriftClock makes the monotonic clock of a node's machine too fast by ppm parts per million, or too slow if ppm is negative. The cluster
+// tolerates 200. A node stops serving if it differs from most others by more than twice as much.
+func (c *Cluster) DriftClock(node, ppm int) {
+	c.member(node).clock.change(func(e *clockErrors) { e.drift = hlc.PPM(ppm) })
 }
 
 // Advance moves the clocks of all nodes forward at the same instant, also of those that are down. Unlike time.Sleep in virtual

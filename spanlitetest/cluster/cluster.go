@@ -29,8 +29,6 @@ type Options struct {
 	Nodes int
 	// Seed determines the faults of InjectFaults, the delays of messages, and which unsynced data survives a crash.
 	Seed uint64
-	// MaxOffset is the maximum clock offset in the configuration of the nodes. Default 250 ms.
-	MaxOffset time.Duration
 	// Config changes the configuration of a node before each of its starts.
 	Config func(node int, cfg *server.Config)
 	// Fatal is called when a node reports a fatal error. By default, the test fails.
@@ -127,7 +125,6 @@ func newCluster(opts Options) (c *Cluster, err error) {
 		return nil, fmt.Errorf("cluster: Options.Nodes is %d", opts.Nodes)
 	}
 	opts.Nodes = cmp.Or(opts.Nodes, 3)
-	opts.MaxOffset = cmp.Or(opts.MaxOffset, 250*time.Millisecond)
 	opts.Logger = cmp.Or(opts.Logger, slog.New(slog.DiscardHandler))
 	if opts.Fatal == nil {
 		opts.Fatal = func(node int, err error) { opts.Logger.Error("a node has failed", "node", node, "error", err) }
@@ -243,8 +240,8 @@ func (c *Cluster) Running() []int {
 // config returns the part of the configuration that all processes share.
 func (c *Cluster) config(fs vfs.FS, host *network.Host) server.Config {
 	return server.Config{
-		Simulation: server.Simulation{FS: fs, Network: host, Time: c.time},
-		Insecure:   true, MaxOffset: c.opts.MaxOffset, CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
+		Simulation: server.Simulation{FS: fs, Network: host, Time: c.time, Clocks: new(clock)},
+		Insecure:   true, CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
 	}
 }
 
@@ -271,7 +268,7 @@ func (c *Cluster) Restart(ctx context.Context, node int) error {
 	host := c.Net.Host(HostName(node))
 	m.disk = new(disk)
 	cfg := c.config(errorfs.Wrap(m.fs, m.disk), host)
-	cfg.ListenAddr, cfg.SQLAddr, cfg.ClockSkew, cfg.Logger = c.listenAddrLocked(node), sqlAddr(node), m.clock.get, c.opts.Logger.With("process", node)
+	cfg.ListenAddr, cfg.SQLAddr, cfg.Clocks, cfg.Logger = c.listenAddrLocked(node), sqlAddr(node), &m.clock, c.opts.Logger.With("process", node)
 	cfg.BeforeCommit.Idle = c.plansNoFault
 	cfg.BeforeCommit.Run = func(client string) (func(), error) {
 		c.mu.Lock()

@@ -60,7 +60,7 @@ const (
 	PowerOffAfterCommit   Fault = "power_off_after_commit"  // see PowerOff; committed
 	PartitionBeforeCommit Fault = "partition_before_commit" // see Partition; the commit waits, and may end in any way
 	SlowNode              Fault = "slow_node"               // see Delay; by 200 ms
-	SkewedClock           Fault = "skewed_clock"            // see SkewClock; by 40 % of Options.MaxOffset
+	SkewedClock           Fault = "skewed_clock"            // see SkewClock; by 100 ms
 )
 
 // effect is what a fault does to a commit. All fields are optional.
@@ -89,7 +89,7 @@ var effects = []effect{
 	{name: PowerOffAfterCommit, lasts: true, after: func(c *Cluster, at commit) { c.PowerOff(at.node) }},
 	{name: PartitionBeforeCommit, lasts: true, before: func(c *Cluster, at commit) { c.Partition(at.node) }},
 	{name: SlowNode, lasts: true, before: func(c *Cluster, at commit) { c.Delay(at.node, 200*time.Millisecond) }},
-	{name: SkewedClock, lasts: true, before: func(c *Cluster, at commit) { c.SkewClock(at.node, c.opts.MaxOffset*2/5) }},
+	{name: SkewedClock, lasts: true, before: func(c *Cluster, at commit) { c.SkewClock(at.node, 100*time.Millisecond) }},
 }
 
 func effectsOf(faults []Fault) ([]effect, error) {

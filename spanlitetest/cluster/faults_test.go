@@ -101,7 +101,7 @@ func TestPartitionDelayAndSkew(t *testing.T) {
 		time.Sleep(time.Second)
 		var now time.Time
 		require.NoError(t, third.QueryRow("SELECT now()").Scan(&now))
-		require.InDelta(t, 100*time.Millisecond, time.Until(now), float64(10*time.Millisecond))
+		require.WithinDuration(t, time.Now(), now, 10*time.Millisecond, "the cluster follows the majority")
 
 		for node := 1; node <= 3; node++ {
 			c.Kill(node)

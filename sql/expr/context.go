@@ -6,7 +6,7 @@ import (
 	"runtime/metrics"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -25,9 +25,7 @@ type EvalContext struct {
 	// Yielders limits the statements of a node that wait in the queue of the Go scheduler. If it is nil, there is no limit.
 	Yielders Yielders
 	// Clock is the clock of clock_timestamp, timeofday and pg_sleep.
-	Clock *tick.Clock
-	// SkewMicros is by how much a test has made the clock of this node wrong. TxnTime and StmtTime include it, and Clock does not.
-	SkewMicros int64
+	Clock *hlc.Clock
 	// Random returns 64 random bits. It is nil until setseed sets it.
 	Random func() uint64
 	// UUIDTime is the time in the last UUID of version 7, in nanoseconds since 1970. The next one gets a later time.

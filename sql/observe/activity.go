@@ -97,12 +97,12 @@ const activityQueryBytesMax = 1024
 func (r *Recorder) BeginActivity(query string) {
 	a := &r.activity
 	query = sqlstate.Clip(query, activityQueryBytesMax)
-	now := r.state.Node.Time.Now()
+	now := r.state.Eval.Clock.Date()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r.countState(now)
 	a.state, a.previous, a.query, a.queryStart, a.changed = "active", a.query, query, now, now
-	a.txnStarted = r.state.Txn.Started
+	a.txnStarted = r.state.Txn.Date
 	if a.txnStarted.IsZero() {
 		a.txnStarted = now
 	}
@@ -114,16 +114,16 @@ func (r *Recorder) BeginActivity(query string) {
 func (r *Recorder) countState(now time.Time) {
 	switch a := &r.activity; a.state {
 	case "active":
-		r.usage.ActiveTime.Add(now.Sub(a.changed).Microseconds())
+		r.usage.ActiveTime.Add(max(0, now.Sub(a.changed)).Microseconds())
 	case "idle in transaction", "idle in transaction (aborted)":
-		r.usage.IdleInTxnTime.Add(now.Sub(a.changed).Microseconds())
+		r.usage.IdleInTxnTime.Add(max(0, now.Sub(a.changed)).Microseconds())
 	}
 }
 
 // EndActivity records the end of a statement.
 func (r *Recorder) EndActivity() {
 	a := &r.activity
-	now := r.state.Node.Time.Now()
+	now := r.state.Eval.Clock.Date()
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	r.countState(now)
@@ -131,7 +131,7 @@ func (r *Recorder) EndActivity() {
 	a.state, a.txnStarted = "idle", time.Time{}
 	switch r.state.Txn.Block {
 	case session.BlockOpen, session.BlockImplicit:
-		a.state, a.txnStarted = "idle in transaction", r.state.Txn.Started
+		a.state, a.txnStarted = "idle in transaction", r.state.Txn.Date
 	case session.BlockFailed:
 		a.state = "idle in transaction (aborted)"
 	}

@@ -37,7 +37,7 @@ func (r *Recorder) NoteCommit(ts hlc.Timestamp) {
 	}
 	r.node.commits.at(ts).Add(committedTxn{ts, TxnInfo{
 		Node: s.Node.ID, PID: s.Args.PID, User: s.Args.User, UserID: s.LoginUserID, Application: s.Vars.ApplicationName,
-		State: "committed", Query: query, Started: s.Txn.Started,
+		State: "committed", Query: query, Started: s.Txn.Date,
 	}})
 }
 

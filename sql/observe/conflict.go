@@ -186,7 +186,7 @@ func (r *Recorder) explainConflict(err error, e *sqlstate.Error) *sqlstate.Error
 	}
 	out := *e
 	a := r.Activity()
-	record := ConflictInfo{At: r.state.Node.Time.Now(), Node: r.state.Node.ID, Code: e.Code, PID: a.PID, Application: a.ApplicationName, Query: a.Query}
+	record := ConflictInfo{At: r.state.Eval.Clock.Date(), Node: r.state.Node.ID, Code: e.Code, PID: a.PID, Application: a.ApplicationName, Query: a.Query}
 	var c kv.Conflict
 	if d, ok := errors.AsType[*kv.DeadlockError](err); ok {
 		record.Reason = "deadlock"

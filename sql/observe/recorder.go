@@ -108,14 +108,14 @@ func (r *Recorder) Connected() {
 	r.usage.Sessions.Add(1)
 	a := &r.activity
 	a.mu.Lock()
-	a.started, a.state, a.application = r.state.Node.Time.Now(), "idle", r.state.Vars.ApplicationName
+	a.started, a.state, a.application = r.state.Eval.Clock.Date(), "idle", r.state.Vars.ApplicationName
 	a.mu.Unlock()
 	r.logConnection()
 }
 
 // Disconnected records the end of the session.
 func (r *Recorder) Disconnected() {
-	r.usage.SessionTime.Add(r.state.Node.Time.Since(r.activity.started).Microseconds())
+	r.usage.SessionTime.Add(max(0, r.state.Eval.Clock.Date().Sub(r.activity.started)).Microseconds())
 	r.logDisconnection()
 }
 

@@ -239,7 +239,7 @@ func (r *Recorder) logConnection() {
 
 func (r *Recorder) logDisconnection() {
 	if r.state.Vars.Log.Disconnections {
-		d := r.state.Node.Time.Since(r.activity.started)
+		d := max(0, r.state.Eval.Clock.Date().Sub(r.activity.started))
 		msg := fmt.Sprintf("disconnection: session time: %d:%02d:%02d.%03d", d/time.Hour, d/time.Minute%60, d/time.Second%60, d/time.Millisecond%1000)
 		r.log(msg, slog.String("client", r.state.Args.RemoteAddr))
 	}

@@ -114,7 +114,7 @@ func (pa *Past) beginPast(ts hlc.Timestamp) (*pastTxn, error) {
 	pa.state.SetPath(coll)
 	return &pastTxn{state: pa.state, scope: pa.newScope(), txn: session.Txn{
 		Block: session.BlockOpen, KV: t, Catalog: coll, Isolation: kv.RepeatableRead, IsolationName: "repeatable read",
-		ReadOnly: true, Queried: true, Started: pa.state.Txn.Started, AsOf: ts, AnyReplica: true,
+		ReadOnly: true, Queried: true, Started: pa.state.Txn.Started, Date: pa.state.Txn.Date, AsOf: ts, AnyReplica: true,
 	}}, nil
 }
 

@@ -107,7 +107,7 @@ func (a *agent) begin() *txn.Txn {
 	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
 	s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable = req.modes.isolation, req.modes.readOnly, req.modes.deferrable
 	ec.TxnTime, ec.Settings.Now, ec.StmtTime, ec.UUIDTime = req.clock.txn, req.clock.txn, req.clock.statement, req.clock.uuid
-	ec.SkewMicros, ec.BackendPID = req.clock.now-types.TimestampFromTime(ec.Clock.Now()), int32(req.pid)
+	ec.BackendPID = int32(req.pid)
 	return s.ContinueTxn(&req.txn)
 }
 

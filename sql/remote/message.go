@@ -62,8 +62,8 @@ func modesOf(s *session.State) modes {
 	return modes{s.Txn.IsolationName, s.ReadOnly(), s.Txn.Deferrable}
 }
 
-// clock has the times of an expr.EvalContext. now is the result of clock_timestamp.
-type clock struct{ txn, statement, now, uuid int64 }
+// clock has the times of an expr.EvalContext.
+type clock struct{ txn, statement, uuid int64 }
 
 // declaredType is the type that the client has given to a parameter. It is zero if there is none.
 type declaredType struct {
@@ -99,7 +99,7 @@ func (r *request) code(c *kv.Coder) {
 	c.Bytes(&r.settings)
 	c.String(&r.modes.isolation)
 	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze)
-	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.now, &r.clock.uuid)
+	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.uuid)
 	c.TraceParent(&r.trace)
 	c.String(&r.text)
 	for i := range kv.CodeList(c, &r.declared) {

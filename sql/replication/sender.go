@@ -159,7 +159,7 @@ func (w *sender) follow(ctx context.Context) error {
 			return w.explain(ctx, err)
 		}
 		w.mu.Lock()
-		w.mu.Sent, w.mu.CaughtUp = slot.After(resolved), w.mu.CaughtUp || time.Since(resolved.Time()) < caughtUpLag
+		w.mu.Sent, w.mu.CaughtUp = slot.After(resolved), w.mu.CaughtUp || w.session.cfg.Slots.DB.Now().Sub(resolved) < caughtUpLag
 		w.advanceLocked()
 		w.mu.Unlock()
 	}

@@ -49,10 +49,13 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 	if p.Physical().Result == nil {
 		return nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", st.AST.Tag())
 	}
-	x.host.SettleNext()
+	x.host.Settle(false)
 	rows, err := x.start(p, st.AST, params, func(*source) error { return nil })
 	if err != nil {
 		return nil, err
+	}
+	if !loop {
+		x.host.Settle(true) // the client may get this cursor
 	}
 	query, isSelect := st.AST.(*ast.Select)
 	locks := isSelect && len(query.Locking) > 0

@@ -93,9 +93,9 @@ type Transaction interface {
 	// Statement calls run to execute a statement of the routine. It first takes a new snapshot if the routine uses one for each
 	// statement. If the snapshot turns out to be too old, Statement undoes the effects of run and calls it again.
 	Statement(p Plan, run func() error) error
-	// SettleNext makes sure that the next statement will not have to restart because its snapshot is too old. A query of a cursor
-	// cannot restart after it has returned rows.
-	SettleNext()
+	// Settle makes sure that a query will not have to restart because its snapshot is too old. A query of a cursor cannot restart. Without
+	// now, it applies to the next query. With now, it applies to the present one, which then also sees no later commit.
+	Settle(now bool)
 	// KeepSnapshot makes the functions that a statement calls use the statement's snapshot, until end is called. This applies
 	// only if the statement reads tables.
 	KeepSnapshot(reads bool) (end func())

@@ -366,7 +366,7 @@ func (x *interpreter) resolve(st *parser.Statement, args Arguments) (*parser.Sta
 
 // start runs a usable plan with its parameters. It calls read, which reads as many rows as the routine needs. The statement may start
 // over, so start may call read several times. After start has returned, the statement cannot start over any more. The rows that
-// the caller reads later must then already have been fetched from the tables, unless SettleNext was called before start.
+// the caller reads later must then already have been fetched from the tables, unless Settle was called before start.
 func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read func(*source) error) (*source, error) {
 	physical := p.Physical()
 	if !physical.ReadOnly {

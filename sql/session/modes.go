@@ -68,9 +68,7 @@ func (s *State) maybeTakeSafeSnapshot() {
 	}
 	// The snapshot is right without this wait. So an error, such as a deadlock, only ends it.
 	_ = s.Node.AwaitSerializable(s.SchemaContext(), s.Database)
-	clock := s.Node.DB.Clock()
-	ts := clock.Now().Add(clock.MaxOffset())
-	if s.WaitUntil(ts) == nil { // otherwise the statement is cancelled
+	if ts, err := s.Node.DB.Present(s.Ctx); err == nil { // otherwise the statement fails for the same reason
 		s.Txn.KV.SetAsOf(ts)
 	}
 }

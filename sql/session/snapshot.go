@@ -27,9 +27,11 @@ const StaleAgeMax = time.Minute
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
-	// The clock of a writer may be ahead of this one, so its commit may look more recent than it is.
-	age := min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax)) - clock.MaxOffset()
-	if age <= 0 {
+	age := min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax))
+	if age > 0 {
+		age -= clock.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
+	}
+	if age <= 0 || !clock.Synchronized() {
 		t.StepStatement()
 	} else {
 		if s.Txn.Block != BlockNone || !OnlyReadsTables(p) { // the snapshot may serve other tables than those of p
@@ -40,12 +42,15 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
 		s.MayPrecede.Store(true)
 	}
-	// ForStatements sends messages to all nodes. At SERIALIZABLE, a pipeline without BEGIN saves them, because it usually has one
-	// statement.
-	if s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead {
-		if err := t.Settle(s.Ctx, txn.ForStatements); err != nil {
-			return err
-		}
+	var err error
+	switch {
+	case s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead:
+		err = t.Settle(s.Ctx, txn.ForStatements)
+	case s.Txn.Isolation == kv.Serializable && len(p.Tables) > 0: // a pipeline without BEGIN usually has one statement
+		err = t.Settle(s.Ctx, txn.ForOrder)
+	}
+	if err != nil {
+		return err
 	}
 	// This node may not know a change that has committed, but is not acknowledged yet.
 	// A list of objects must have all that the snapshot has.
@@ -97,17 +102,6 @@ func OnlyReadsTables(p *plan.Physical) bool {
 
 // MayWrite reports whether a statement can change data, directly or in a function.
 func MayWrite(p *plan.Physical) bool { return !p.ReadOnly || p.CallsMayWrite }
-
-// WaitUntil waits until the clock of this node has reached ts.
-func (s *State) WaitUntil(ts hlc.Timestamp) error {
-	clock := s.Node.DB.Clock()
-	for now := clock.Now(); now < ts; now = clock.Now() {
-		if err := kv.Sleep(s.Ctx, ts.Sub(now)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
 
 // OpenPast opens a read-only transaction at a timestamp in the past. anyReplica permits follower reads.
 func (s *State) OpenPast(ts hlc.Timestamp, anyReplica bool) error {
@@ -208,8 +202,10 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Tim
 	switch {
 	case micros <= 0:
 		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "the requested time is before the oldest that is kept").At(pos.Offset())
-	case micros > now.Time().UnixMicro():
+	case micros > now.Add(s.Eval.Clock.Width()).Micros():
 		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "AS OF SYSTEM TIME lies in the future").At(pos.Offset())
+	case micros > now.Micros(): // the time may come from another node
+		s.Eval.Clock.Pass(hlc.FromMicros(micros))
 	}
 	return hlc.FromMicros(micros), nil
 }

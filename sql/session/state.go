@@ -42,10 +42,9 @@ type Node struct {
 	// GCTTL is how long old versions are kept. 0 means that it is unknown.
 	GCTTL  time.Duration
 	Logger *slog.Logger
-	// Time is the clock for dates and timeouts.
-	Time *tick.Clock
-	// ClockSkew is added to the time that SQL functions show. It is nil outside of tests.
-	ClockSkew func() time.Duration
+	// Time is the clock for timeouts, and Clock the one for dates.
+	Time  *tick.Clock
+	Clock *hlc.Clock
 
 	// reloads counts the calls of Reload.
 	reloads atomic.Uint64
@@ -153,7 +152,7 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 	}
 	s.Vars.AssignInternal("session_authorization", s.loginRole().Value())
 	s.Eval = &expr.EvalContext{
-		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Time,
+		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Clock,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
 	s.Temp.open(node, s.LoginUserID, s.LoseTemporary)
@@ -242,7 +241,7 @@ func (s *State) DropTimeout() { s.timeoutAt = time.Time{} }
 // StartClock sets the result of now() for an expression that is evaluated before the transaction is open.
 func (s *State) StartClock() {
 	if s.Txn.KV == nil {
-		s.startTransactionClock(s.Node.Time.Now(), false)
+		s.startTransactionClock(s.Eval.Clock.Date(), false)
 	}
 }
 
@@ -316,7 +315,7 @@ func (s *State) login(ctx context.Context) error {
 // says that a procedure has ended the previous transaction, so the client's statement began before this one.
 func (s *State) startTransactionClock(t time.Time, inside bool) {
 	ec := s.Eval
-	ec.TxnTime = types.TimestampFromTime(t) + ec.SkewMicros
+	ec.TxnTime = types.TimestampFromTime(t)
 	if ec.StmtTime != 0 && !inside {
 		ec.TxnTime = min(ec.TxnTime, ec.StmtTime)
 	}
@@ -332,10 +331,7 @@ func (s *State) BeginUntimed() {
 // startStatementClock sets the result of statement_timestamp() and restarts the measurement of the statement's processor time.
 func (s *State) startStatementClock(t time.Time) {
 	ec := s.Eval
-	if s.Node.ClockSkew != nil {
-		ec.SkewMicros = s.Node.ClockSkew().Microseconds()
-	}
-	ec.StmtTime, ec.Turn = types.TimestampFromTime(t)+s.Node.Time.Skipped().Microseconds()+ec.SkewMicros, t
+	ec.StmtTime, ec.Turn = types.TimestampFromTime(ec.Clock.Date()), t
 	ec.Params, ec.Outer = nil, ec.Outer[:0]
 	ec.ForgetArrays()
 }

@@ -57,8 +57,10 @@ type Txn struct {
 	// to commit.
 	CommittedSeparately bool
 	// Defined means that the transaction has run a statement whose changes of the catalog are logged (sql/observe/changelog.go).
-	Defined    bool
-	Started    time.Time
+	Defined bool
+	Started time.Time
+	// Date is Started by the clock of the cluster.
+	Date       time.Time
 	Savepoints []Savepoint
 	// AsOf is the timestamp of AS OF SYSTEM TIME, or 0.
 	AsOf hlc.Timestamp
@@ -133,7 +135,7 @@ func (s *State) StartModes() {
 	s.Txn.Isolation, s.Txn.IsolationName = s.Vars.DefaultIsolation, s.Vars.DefaultIsolationName
 	s.Txn.ReadOnly = s.Vars.DefaultReadOnly
 	s.Txn.Deferrable = s.Vars.DefaultDeferrable
-	s.Txn.Started = s.Node.Time.Now()
+	s.Txn.Start(s.Eval.Clock)
 	s.Txn.Statements, s.Txn.Queried, s.Txn.CommittedSeparately = 0, false, false
 }
 
@@ -182,7 +184,7 @@ func (s *State) openTxn() {
 		s.Txn.KV.SetSiblings(s.siblings)
 	}
 	s.attachCatalog()
-	s.startTransactionClock(s.Txn.Started, s.EndedInside)
+	s.startTransactionClock(s.Txn.Date, s.EndedInside)
 }
 
 // attachCatalog gives a new KV transaction its catalog and its journal.
@@ -304,7 +306,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 func (s *State) ResetTxn() {
 	t := &s.Txn
 	t.KV, t.Catalog, t.AsOf, t.AnyReplica = nil, nil, 0, false
-	t.Block, t.EndsWithStatement, t.TookMark, t.Started = BlockNone, false, false, time.Time{}
+	t.Block, t.EndsWithStatement, t.TookMark, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
 	t.Numbers = TxnNumbers{}
@@ -316,3 +318,6 @@ func (s *State) ResetTxn() {
 	_ = s.HoldInTxn(-t.HeldBytes)
 	s.UseRole()
 }
+
+// Start sets the start of the transaction to the present.
+func (t *Txn) Start(c *hlc.Clock) { t.Started, t.Date = c.Time().Now(), c.Date() }

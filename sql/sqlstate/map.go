@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 )
 
 // From converts err to an *Error. The session calls it for every error that it returns to a client. Only From assigns SQLSTATEs
@@ -37,6 +38,9 @@ func fromControl(err error) *Error {
 	}
 	if e, ok := errors.AsType[*kv.RefreshFailedError](err); ok {
 		return serialization(kv.RetrySerializable.String(), e.Conflict)
+	}
+	if errors.Is(err, hlc.ErrUnsynchronized) {
+		return New(CannotConnectNow, "%s", hlc.ErrUnsynchronized).WithHint("Use another node. This one serves again when it reaches most of the others.")
 	}
 	if _, ok := errors.AsType[*kv.UncertaintyError](err); ok {
 		return serialization(kv.RetryUncertain.String(), kv.Conflict{})

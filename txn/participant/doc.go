@@ -77,8 +77,8 @@
 //
 // When a reader pushes an intent to a new timestamp, two conditions must hold:
 //
-//   - No node's clock is behind the new timestamp by more than the maximum clock offset. Otherwise, the uncertainty
-//     interval of a transaction that begins at such a node after the commit could end before the commit timestamp,
+//   - The cluster's time has reached the new timestamp. Otherwise, the uncertainty
+//     interval of a transaction that begins at another node after the commit could end before the commit timestamp,
 //     and the transaction would miss the commit. So no intent is pushed above the present time of the leaseholder
 //     that has met it.
 //   - The reader does not meet the intent again. Values above the reader's observation of this leaseholder's clock

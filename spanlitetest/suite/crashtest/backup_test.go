@@ -184,8 +184,8 @@ func (b *loggedBank) transact(ctx context.Context, conn *pgx.Conn) {
 // check compares a cluster that was restored to a moment with the log, and with the source at that moment. It returns the number of
 // restored transactions.
 func (b *loggedBank) check(p *process, moment time.Time) int {
-	// The timestamp of a commit can be ahead of the machine's clock by the maximum offset.
-	const clockOffsetMax = 500 * time.Millisecond
+	// The cluster's time can be ahead of the machine's clock. A node's clock is behind it by up to its bound.
+	const clockOffsetMax, boundMax = 500 * time.Millisecond, 50 * time.Millisecond
 	t := b.c.t
 	require.Nil(t, b.strange.Load())
 	var txns []int
@@ -200,7 +200,7 @@ func (b *loggedBank) check(p *process, moment time.Time) int {
 	require.Equal(t, [4]int{sum, sum, sum, sum}, sums, "the sums at %s", moment)
 	for txn, e := range b.log {
 		must := e.fate == acked && e.ended.Add(clockOffsetMax).Before(moment)
-		mustNot := e.fate == refused || e.began.After(moment)
+		mustNot := e.fate == refused || e.began.After(moment.Add(boundMax))
 		if must && !restored[txn] || mustNot && restored[txn] {
 			t.Fatalf("at %s, transaction %d is restored: %v; its log entry is %+v", moment, txn, restored[txn], e)
 		}

@@ -19,6 +19,7 @@ import (
 // refused.
 func TestPausedLockHolder(t *testing.T) {
 	c := newCluster(t, 3)
+	c.awaitReplicas(c.nodes[0], 3, "", time.Minute) // a range with two replicas needs both
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	connect := func(p *process) *pgx.Conn {

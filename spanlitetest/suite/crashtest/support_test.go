@@ -104,12 +104,16 @@ func TestSupportWithDeadNodes(t *testing.T) {
 	c.nodes[1].kill()
 	message := c.awaitFinding(first, "no-quorum").Message
 	require.True(t, strings.Contains(message, second) && strings.Contains(message, third), message)
-	files = c.report(first)
+	c.eventually(time.Minute, "the end of the leases", func() error {
+		if files = c.report(first); !strings.Contains(files["missing.txt"], "cluster/jobs.json is missing") {
+			return errors.New(files["missing.txt"])
+		}
+		return nil
+	})
 	for _, name := range nodeFiles {
 		require.NotEmpty(t, files[first.id()+"/"+name], name)
 	}
 	require.Contains(t, files["cluster/findings.json"], "no-quorum")
-	require.Contains(t, files["missing.txt"], "cluster/jobs.json is missing")
 }
 
 // TestReportHasNoSecrets plants secrets wherever a user can, lets them cause errors, and searches the report and the findings for

@@ -179,7 +179,7 @@ func (r *run) simulate(t *testing.T) {
 		log = slog.NewTextHandler(r.cfg.Log, &slog.HandlerOptions{Level: slog.LevelDebug})
 	}
 	r.c = cluster.Start(t, cluster.Options{
-		Nodes: r.cfg.Nodes, Seed: r.cfg.Seed, MaxOffset: maxOffset, Config: r.configure,
+		Nodes: r.cfg.Nodes, Seed: r.cfg.Seed, Config: r.configure,
 		Logger: slog.New(logHandler{log, r}), Trace: r.cfg.Trace,
 		Fatal: func(node int, err error) { r.fail("node %d: %v", node, err) },
 	})

@@ -25,9 +25,10 @@ var callCases = []struct {
 	{"UPDATE by key", "UPDATE t SET v = v + 1 WHERE id = 1", false},
 	{"NOTIFY", "NOTIFY c", false},
 	{"a lock wait of 1 s", "UPDATE t SET v = 0 WHERE id = 2", false},
-	{"REPEATABLE READ", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM t WHERE id = 1; COMMIT", true},
-	{"a cursor", "BEGIN; DECLARE c CURSOR FOR SELECT * FROM t; FETCH c; COMMIT", true},
-	{"a result of 300 kB", "SELECT repeat('x', 100) FROM t", true},
+	{"REPEATABLE READ", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM t WHERE id = 1; COMMIT", false},
+	{"SERIALIZABLE", "BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE t SET v = v + 1 WHERE id = 1; COMMIT", false},
+	{"a cursor", "BEGIN; DECLARE c CURSOR FOR SELECT * FROM t; FETCH c; COMMIT", false},
+	{"a result of 300 kB", "SELECT repeat('x', 100) FROM t", false},
 	{"TRUNCATE", "TRUNCATE empty", true},
 }
 

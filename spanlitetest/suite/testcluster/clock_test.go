@@ -1,128 +1,189 @@
 package testcluster
 
+// These tests disturb the clocks of machines, and the distances between them. Package timesync tests the protocol alone.
+
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strconv"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
-// TestAbsurdClock sets the clock of one of three nodes wrong by hours for 30 s, while the node runs or before it starts.
-// Meanwhile, the node must refuse clients, and the others must continue. A few seconds after the correction, the node must accept
-// clients again.
-func TestAbsurdClock(t *testing.T) {
-	const h = time.Hour
-	for _, f := range []struct {
-		offset  time.Duration
-		restart string // restart the node "before" or "after" the 30 s
-	}{{8 * h, ""}, {8 * h, "before"}, {-8 * h, "after"}, {9 * time.Second, ""}} {
-		t.Run(fmt.Sprintf("%s, restart %s", f.offset, f.restart), func(t *testing.T) {
-			Simulate(t, func(t *testing.T) {
-				c := cluster.Start(t, cluster.Options{})
-				s := connect(t, c, 1)
-				exec(t, s, "CREATE TABLE t (id int PRIMARY KEY)")
-				replicated(t, c, 1)
-				moveLease(t, c, splitBefore(t, c, "t"), 3)
+// separate sets the one-way delays between nodes. The nodes then measure their intervals again, which would otherwise widen only slowly.
+func separate(c *cluster.Cluster, delay func(from, to int) time.Duration) {
+	for _, from := range c.Running() {
+		for _, to := range c.Running() {
+			c.Net.Slow(cluster.HostName(from), cluster.HostName(to), delay(from, to))
+		}
+	}
+	time.Sleep(time.Second)
+	for _, node := range c.Running() {
+		c.Node(node).Clock().Adjust((*hlc.Interval).Forget)
+	}
+	time.Sleep(6 * time.Second)
+}
 
-				if f.restart == "before" {
-					c.Kill(3)
-					time.Sleep(time.Second)
-				}
-				c.SkewClock(3, f.offset)
-				if f.restart == "before" {
-					require.NoError(t, c.Restart(t.Context(), 3))
-				}
-				within(t, 5*time.Second, func() bool { return SQLState(try(t, c, 3, "SELECT 1")) == "57P03" })
-				for i, began := 0, time.Now(); time.Since(began) < 30*time.Second; i++ {
-					began := time.Now()
-					exec(t, s, fmt.Sprintf("INSERT INTO t VALUES (%d)", i))
-					require.Less(t, time.Since(began), 3*time.Second)
-					time.Sleep(200 * time.Millisecond)
-				}
+// lagClocks delays the messages to node 2 by d, and those to node 3 by twice as much. Their clocks then lag behind the timekeeper's.
+func lagClocks(c *cluster.Cluster, d time.Duration) {
+	separate(c, func(_, to int) time.Duration { return time.Duration(to-1) * d })
+}
 
-				c.SkewClock(3, 0)
-				if f.restart == "after" {
-					c.Kill(3)
-					require.NoError(t, c.Restart(t.Context(), 3))
-				}
-				within(t, 5*time.Second, func() bool { return try(t, c, 3, "INSERT INTO t VALUES (-1)") == nil })
-				moveLease(t, c, splitBefore(t, c, "t"), 3)
-				exec(t, s, "INSERT INTO t VALUES (-2)")
-			})
-		})
+// widen makes the interval of a node 200 ms wide until its next heartbeat, which is 180 ms away.
+func widen(c *cluster.Cluster, node int) {
+	time.Sleep(tick.Until(200*time.Millisecond) + 20*time.Millisecond)
+	c.Node(node).Clock().Adjust(func(i *hlc.Interval) { i.Latest = i.Earliest + 200*time.Millisecond })
+}
+
+func durationOf(t *testing.T, s *Session, text string) time.Duration {
+	t.Helper()
+	began := time.Now()
+	exec(t, s, text)
+	return time.Since(began)
+}
+
+// requireDate checks that the session's time is ahead of the test's by lead.
+func requireDate(t *testing.T, s *Session, lead time.Duration) {
+	t.Helper()
+	for _, text := range exec(t, s, `SELECT extract(epoch FROM now()), extract(epoch FROM clock_timestamp()), extract(epoch FROM xact_start)
+			FROM pg_stat_activity WHERE pid = pg_backend_pid()`)[0] {
+		seconds, err := strconv.ParseFloat(text, 64)
+		require.NoError(t, err)
+		require.WithinDuration(t, time.Now().Add(lead), time.UnixMicro(int64(seconds*1e6)), 100*time.Millisecond)
 	}
 }
 
-// TestAbsurdClockBound starts a node alone while its clock is three years ahead, so that it stores a clock bound of that time.
-// After the correction, it must serve clients again as soon as all other nodes have answered.
-func TestAbsurdClockBound(t *testing.T) {
+// TestWrongWallClock sets the clock of one machine wrong, while its node runs and before it starts. Clients must notice nothing.
+func TestWrongWallClock(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
-		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY)")
+		exec(t, connect(t, c, 1), "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
 		replicated(t, c, 1)
 		for node := 1; node <= 3; node++ {
-			c.Kill(node)
+			for _, skew := range []time.Duration{time.Hour, -time.Hour} {
+				s := connect(t, c, node)
+				c.SkewClock(node, skew)
+				for range 20 {
+					require.Less(t, durationOf(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; UPDATE t SET n = n + 1; COMMIT"), 50*time.Millisecond)
+					time.Sleep(70 * time.Millisecond)
+				}
+				requireDate(t, s, 0)
+				require.Equal(t, [][]string{{fmt.Sprint(skew.Seconds())}},
+					exec(t, s, fmt.Sprint("SELECT round(clock_error_ms / 1000) FROM spanlite_nodes WHERE node = ", node)))
+				c.Kill(node)
+				require.NoError(t, c.Restart(t.Context(), node))
+				requireDate(t, connect(t, c, node), 0)
+				time.Sleep(10 * time.Second)
+			}
+			c.SkewClock(node, 0)
 		}
-		start := func(node int, patience time.Duration) error {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
-			defer cancel()
-			return c.Restart(ctx, node)
-		}
-		c.SkewClock(3, 3*365*24*time.Hour)
-		require.Error(t, start(3, 20*time.Second), "it has no quorum")
-		c.SkewClock(3, 0)
-
-		first := make(chan error)
-		go func() { first <- start(1, time.Minute) }()
-		require.NoError(t, start(2, time.Minute))
-		require.NoError(t, <-first)
-		c.Kill(1)
-		require.Error(t, start(3, 20*time.Second), "node 1 may have followed its clock")
-		require.NoError(t, start(1, time.Minute))
-		require.NoError(t, start(3, 5*time.Second))
-		exec(t, connect(t, c, 3), "INSERT INTO t VALUES (1)")
-		moveLease(t, c, splitBefore(t, c, "t"), 3)
-		exec(t, connect(t, c, 1), "INSERT INTO t VALUES (2)")
 	})
 }
 
-// TestClockSetRight checks that a node does not correct its clock by measurements from the time when the machine's clock was wrong.
-func TestClockSetRight(t *testing.T) {
+// TestTimeAfterRestartOfAll starts a cluster again after a day. One machine's clock is three years ahead, and one node is missing at first.
+func TestTimeAfterRestartOfAll(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
-		for hold := 4 * time.Second; hold < 6*time.Second; hold += 250 * time.Millisecond {
-			c.SkewClock(1, -1200*time.Millisecond)
-			time.Sleep(hold)
-			c.SkewClock(1, 0)
-			for range 120 {
-				time.Sleep(100 * time.Millisecond)
-				require.Less(t, time.Until(c.Node(1).Clock().Peek().Time()), 100*time.Millisecond, "after %s with a wrong clock", hold)
+		exec(t, connect(t, c, 1), "CREATE TABLE t (id int)")
+		replicated(t, c, 1)
+		start := func(patience time.Duration, nodes ...int) error {
+			ctx, cancel := context.WithTimeout(t.Context(), patience)
+			defer cancel()
+			var g errgroup.Group
+			for _, node := range nodes {
+				g.Go(func() error { return c.Restart(ctx, node) })
 			}
+			return g.Wait()
+		}
+		c.SkewClock(3, 3*365*24*time.Hour)
+		for _, nodes := range [][]int{{2, 3}, {1, 2, 3}} {
+			for _, node := range c.Running() {
+				c.Kill(node)
+			}
+			time.Sleep(24 * time.Hour)
+			require.Error(t, start(20*time.Second, 3), "it has no quorum")
+			began := time.Now()
+			require.NoError(t, start(20*time.Second, nodes...))
+			t.Logf("nodes %v start in %s", nodes, time.Since(began))
+			s := connect(t, c, 3)
+			exec(t, s, "INSERT INTO t VALUES (1)")
+			requireDate(t, s, 0)
+			require.Equal(t, [][]string{{"t"}}, exec(t, s, "SELECT started > now() - interval '1 min' FROM spanlite_nodes WHERE node = 3"))
 		}
 	})
 }
 
-// TestSnapshotWithSilentNodes checks that a snapshot has the commits of nodes whose clocks are ahead, although the session's node
-// has just started and has had no heartbeat from them.
-func TestSnapshotWithSilentNodes(t *testing.T) {
+// TestTimeFollowsMajority moves the clocks of two machines forward, and then a little back.
+func TestTimeFollowsMajority(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		s := connect(t, c, 1)
+		exec(t, s, "CREATE TABLE t (id serial PRIMARY KEY, at timestamptz DEFAULT now())")
+		replicated(t, c, 1)
+		for _, skew := range []time.Duration{time.Hour, time.Hour - 2*time.Second} {
+			c.SkewClock(2, skew)
+			c.SkewClock(3, skew)
+			for range 100 {
+				require.Less(t, durationOf(t, s, "INSERT INTO t DEFAULT VALUES"), 3*time.Second)
+				time.Sleep(250 * time.Millisecond)
+			}
+			requireDate(t, s, skew)
+		}
+		require.Empty(t, exec(t, s, "SELECT FROM t a, t b WHERE a.id < b.id AND a.at > b.at"))
+	})
+}
+
+// TestDriftingClock checks that a node gives its leases away and refuses statements while its monotonic clock drifts too much.
+func TestDriftingClock(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		good, bad := connect(t, c, 1), connect(t, c, 3)
+		exec(t, good, "CREATE TABLE t (id int)")
+		replicated(t, c, 1)
+		for _, ppm := range []int{2000, -50_000} {
+			moveLease(t, c, 1, 3)
+			c.DriftClock(3, ppm)
+			time.Sleep(4 * time.Second)
+			_, err := bad.Exec(t.Context(), "INSERT INTO t VALUES (1)")
+			require.Equal(t, "57P03", SQLState(err))
+			require.ErrorContains(t, err, "too fast or too slow")
+			eventually(t, func() bool {
+				ranges, err := Ranges(t.Context(), c, 1)
+				return err == nil && !slices.ContainsFunc(ranges, func(r server.RangeInfo) bool { return r.Leaseholder == 3 })
+			})
+			exec(t, good, "INSERT INTO t VALUES (2)")
+			c.DriftClock(3, 0)
+			within(t, 15*time.Second, func() bool { return try(t, c, 3, "INSERT INTO t VALUES (3)") == nil })
+		}
+	})
+}
+
+// TestSnapshotAfterRestart checks that a snapshot has the commits of distant nodes, although the session's node has just started.
+func TestSnapshotAfterRestart(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
 		replicated(t, c, 1)
 		writer := connect(t, c, 2)
 		exec(t, writer, "CREATE TABLE t (n int); INSERT INTO t VALUES (0)")
 		moveLease(t, c, splitBefore(t, c, "t"), 2)
-		c.SkewClock(2, 100*time.Millisecond)
+		for from := 2; from <= 3; from++ {
+			c.Net.Slow(cluster.HostName(from), cluster.HostName(1), 50*time.Millisecond)
+		}
 		for round := 1; round <= 20; round++ {
 			c.Kill(1)
 			time.Sleep(3*time.Second + time.Duration(round)*110*time.Millisecond) // the others wait longer before they connect again
 			require.NoError(t, c.Restart(t.Context(), 1))
 			reader := connect(t, c, 1)
-			exec(t, reader, "SELECT n FROM t")
-			time.Sleep(10 * time.Millisecond)
 			exec(t, writer, fmt.Sprintf("UPDATE t SET n = %d", round))
 			exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ")
 			require.Equal(t, [][]string{{fmt.Sprint(round)}}, exec(t, reader, "SELECT n FROM t"))
@@ -131,20 +192,122 @@ func TestSnapshotWithSilentNodes(t *testing.T) {
 	})
 }
 
-// TestLateAnswerConfirmsNoJump checks that a node does not follow the jump of its clock because of an inexact measurement. Here,
-// the answer of the third node is delayed by as much as the clock has jumped.
-func TestLateAnswerConfirmsNoJump(t *testing.T) {
+// TestCursorSeesNoLaterCommit changes a row right after a cursor was opened, on each pair of nodes.
+func TestCursorSeesNoLaterCommit(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		eachPlacement(t, 2*time.Millisecond, func(where string, writer, reader, _ *Session) {
+			for _, open := range []string{"DECLARE c CURSOR FOR TABLE x", "DO $$ DECLARE c refcursor = 'c'; BEGIN OPEN c FOR TABLE x; END $$"} {
+				exec(t, writer, "DELETE FROM x")
+				exec(t, writer, "BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO x VALUES (1)")
+				exec(t, reader, "BEGIN ISOLATION LEVEL READ COMMITTED; "+open)
+				exec(t, writer, "COMMIT")
+				require.Empty(t, exec(t, reader, "FETCH c"), "%s: %s", where, open)
+				exec(t, reader, "COMMIT")
+			}
+		})
+	})
+}
+
+// snapshotUsers use the table t. The last three settle their snapshots.
+var snapshotUsers = []string{
+	"BEGIN ISOLATION LEVEL READ COMMITTED; SELECT * FROM t; UPDATE t SET n = n + 1; COMMIT",
+	"BEGIN ISOLATION LEVEL READ COMMITTED; DECLARE c CURSOR FOR TABLE t; FETCH c; COMMIT",
+	"BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT * FROM t; UPDATE t SET n = n + 1; COMMIT",
+	"BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM t; UPDATE t SET n = n + 1; COMMIT",
+}
+
+// TestWaitsInRegions counts the round trips between two regions for which transactions on a local table wait.
+func TestWaitsInRegions(t *testing.T) {
+	const trip = 60 * time.Millisecond
+	Simulate(t, func(t *testing.T) {
+		c := inRegions(t, "eu", "eu", "eu", "us", "us", "us")
+		for node, region := range map[int]string{1: "eu", 4: "us"} {
+			exec(t, connect(t, c, node), fmt.Sprintf(`CREATE SCHEMA %[1]s;
+				CREATE TABLE %[1]s.t (id int PRIMARY KEY, n int) WITH (constraints = 'region=%[1]s'); INSERT INTO %[1]s.t VALUES (1, 0)`, region))
+		}
+		conforming(t, connect(t, c, 1))
+		time.Sleep(time.Minute)
+		separate(c, func(from, to int) time.Duration { return time.Duration((from/4)^(to/4)) * trip / 2 })
+		var trips [][]int
+		for node, region := range map[int]string{2: "eu", 5: "us"} {
+			s := connect(t, c, node)
+			exec(t, s, "SET search_path = "+region)
+			var list []int
+			for _, text := range snapshotUsers {
+				exec(t, s, text)
+				took := durationOf(t, s, text)
+				t.Logf("%s: %s: %s", region, took, text)
+				list = append(list, int(took.Round(trip)/trip))
+			}
+			trips = append(trips, list)
+		}
+		require.ElementsMatch(t, [][]int{{0, 0, 0, 1}, {0, 1, 1, 2}}, trips, "in the timekeeper's region, and in the other")
+	})
+}
+
+// TestOtherNodeDelaysNoSnapshot makes a node slow, and then cuts it off while it is the timekeeper.
+func TestOtherNodeDelaysNoSnapshot(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
+		s := connect(t, c, 2)
+		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0)")
 		replicated(t, c, 1)
-		c.Net.Cut(cluster.HostName(1), cluster.HostName(2))
-		c.Net.Cut(cluster.HostName(3), cluster.HostName(2))
-		c.SkewClock(1, 850*time.Millisecond)
-		time.Sleep(900 * time.Millisecond)
-		c.Net.Heal()
-		for range 30 {
-			time.Sleep(100 * time.Millisecond)
-			require.Less(t, time.Until(c.Node(1).Clock().Peek().Time()), 100*time.Millisecond)
+		moveLease(t, c, splitBefore(t, c, "t"), 2)
+		check := func() {
+			for range 40 {
+				for _, text := range []string{snapshotUsers[1], "BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE t; COMMIT", "BEGIN ISOLATION LEVEL REPEATABLE READ; TABLE t; COMMIT"} {
+					require.Less(t, durationOf(t, s, text), 15*time.Millisecond, text)
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
 		}
+		check()
+		separate(c, func(from, to int) time.Duration { return time.Duration(max(from, to)/3) * 100 * time.Millisecond })
+		check()
+		c.Heal()
+		moveLease(t, c, 1, 3)
+		time.Sleep(10 * time.Second)
+		c.PowerOff(3)
+		check()
+	})
+}
+
+// TestConnectionLimitInCluster checks that a limit counts the sessions of all nodes, including those from before the limit.
+func TestConnectionLimitInCluster(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Nodes: 5})
+		root := connect(t, c, 2)
+		exec(t, root, "CREATE ROLE ann LOGIN")
+		replicated(t, c, 1)
+		logIn := func(node int, code string) *pgconn.PgConn {
+			t.Helper()
+			cfg := ConnConfig(c, node, "defaultdb")
+			cfg.User = "ann"
+			conn, err := pgconn.ConnectConfig(t.Context(), cfg)
+			require.Equal(t, code, SQLState(err))
+			if err == nil {
+				t.Cleanup(func() { _ = conn.Close(context.Background()) })
+			}
+			return conn
+		}
+		first := logIn(4, "")
+		logIn(1, "")
+		exec(t, root, "ALTER ROLE ann CONNECTION LIMIT 3")
+		logIn(2, "")
+		logIn(3, "53300")
+		require.NoError(t, first.Close(t.Context()))
+		time.Sleep(10 * time.Millisecond)
+		time.Sleep(tick.Until(time.Second) + 50*time.Millisecond) // after the periodic calls
+		calls := c.Node(1).CallsSent() + c.Node(5).CallsSent()
+		logIn(5, "")
+		require.LessOrEqual(t, int(c.Node(1).CallsSent()+c.Node(5).CallsSent()-calls), 2)
+		time.Sleep(10 * time.Second)
+		logIn(1, "53300")
+
+		c.Kill(1)
+		logIn(3, "")
+		logIn(4, "53300")
+		time.Sleep(10 * time.Second)
+		logIn(4, "53300")
 	})
 }

@@ -3,13 +3,11 @@ package testcluster
 import (
 	"context"
 	"fmt"
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
@@ -134,16 +132,16 @@ func TestIsolation(t *testing.T) {
 	})
 }
 
-// TestClocks sets the clocks of three nodes as far apart as permitted. A read on any node must see every write that was
+// TestClocks lets the clock of one node lag by 200 ms. A read on any node must see every write that was
 // acknowledged before the read began.
 func TestClocks(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{MaxOffset: 400 * time.Millisecond})
+		c := cluster.Start(t, cluster.Options{})
 		exec(t, connect(t, c, 1), "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
 		replicated(t, c, 1)
+		separate(c, func(_, to int) time.Duration { return time.Duration(to/3) * 200 * time.Millisecond })
 		var sessions []*Session
 		for i := range 3 {
-			c.SkewClock(i+1, time.Duration(i-1)*199*time.Millisecond)
 			sessions = append(sessions, connect(t, c, i+1))
 		}
 		for i := range 30 {
@@ -196,52 +194,6 @@ func TestLockOutlastsRestart(t *testing.T) {
 			}
 			require.NoError(t, <-restarted)
 			require.ElementsMatch(t, []byte(want), []byte(exec(t, connect(t, c, leaseholder), "SELECT v FROM t")[0][0]))
-		}
-	})
-}
-
-// TestStrayClock moves the clock of a node out of the permitted range. The node must transfer its leases, and refuse requests
-// with an error that says how wrong its clock is. When the clock is correct again, it must serve requests.
-func TestStrayClock(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{Nodes: 3, Seed: 1})
-		good, bad := connect(t, c, 1), connect(t, c, 3)
-		exec(t, good, "CREATE TABLE t (id int PRIMARY KEY)")
-		replicated(t, c, 1)
-		c.SkewClock(3, -400*time.Millisecond)
-		within(t, 15*time.Second, func() bool {
-			_, err := bad.Exec(t.Context(), "SELECT * FROM t")
-			return SQLState(err) == "57P03"
-		})
-		_, err := bad.Exec(t.Context(), "INSERT INTO t VALUES (1)")
-		require.ErrorContains(t, err, "400ms behind the others'")
-		require.Contains(t, Detail(err), "2 of 2 nodes")
-		eventually(t, func() bool {
-			ranges, err := Ranges(t.Context(), c, 1)
-			return err == nil && !slices.ContainsFunc(ranges, func(r server.RangeInfo) bool { return r.Leaseholder == 3 })
-		})
-		exec(t, good, "INSERT INTO t VALUES (2)")
-		c.SkewClock(3, 0)
-		within(t, 15*time.Second, func() bool {
-			rows, err := bad.Exec(t.Context(), "SELECT id FROM t")
-			return err == nil && len(rows) == 1
-		})
-	})
-}
-
-// TestGreatMaxOffset checks that a cluster works with a large maximum clock offset. The unused part at the end of a lease grows
-// with the offset. The time between two extensions of the lease must not grow, or statements would have to wait.
-func TestGreatMaxOffset(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{MaxOffset: 10 * time.Second})
-		s := connect(t, c, 1)
-		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
-		replicated(t, c, 1)
-		for i := range 20 {
-			began := time.Now()
-			exec(t, s, fmt.Sprintf("INSERT INTO t VALUES (%d)", i))
-			require.Less(t, time.Since(began), 500*time.Millisecond)
-			time.Sleep(130 * time.Millisecond)
 		}
 	})
 }

@@ -365,8 +365,7 @@ func decodeUnderFaults(t *testing.T, seed uint64, journal bool) {
 		exec(t, s, "CREATE TABLE a (k int PRIMARY KEY, v int); ALTER TABLE a REPLICA IDENTITY FULL")
 		exec(t, s, fmt.Sprintf("INSERT INTO a SELECT generate_series(0, %d), 0", accounts-1))
 		replicated(t, c, 1)
-		c.SkewClock(2, 100*time.Millisecond)
-		c.SkewClock(3, -100*time.Millisecond)
+		lagClocks(c, 20*time.Millisecond)
 		stopDisturbing := Disturb(c, seed)
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup

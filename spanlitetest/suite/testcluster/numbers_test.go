@@ -24,8 +24,7 @@ func testCurrentSnapshot(t *testing.T, seed uint64) {
 		other := connect(t, tc, 1)
 		exec(t, other, "CREATE TABLE log (number xid8); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 10")
 		time.Sleep(5 * time.Second) // until all nodes know the addresses of the others
-		tc.SkewClock(1, 20*time.Millisecond)
-		tc.SkewClock(3, -20*time.Millisecond)
+		lagClocks(tc, 20*time.Millisecond)
 
 		// Each program is a list of steps. The reader's last step returns the snapshot and the rows that it sees.
 		const observe = "SELECT pg_current_snapshot(), coalesce(array_agg(number ORDER BY number), '{}') FROM log"

@@ -116,12 +116,13 @@ func TestPostingsInCluster(t *testing.T) {
 		splitLists(t, c, nodes[0], "doc", 700)
 
 		// A node whose clock is behind must see a committed row.
-		c.SkewClock(2, 100*time.Millisecond)
-		exec(t, nodes[1], "INSERT INTO doc VALUES (0, 'a')")
+		lagClocks(c, 20*time.Millisecond)
+		exec(t, nodes[0], "INSERT INTO doc VALUES (0, 'a')")
 		for _, s := range nodes {
 			require.Equal(t, [][]string{{"0"}}, exec(t, s, "SELECT min(id + 0) FROM doc WHERE words @@ 'a'"))
 		}
 
+		c.Heal()
 		defer Disturb(c, 1)()
 		var clients sync.WaitGroup
 		defer clients.Wait()

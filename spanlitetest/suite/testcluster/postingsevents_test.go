@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
@@ -122,7 +123,7 @@ func TestPostingsWhenSnapshotMoves(t *testing.T) {
 					// The snapshot of a block would not move.
 					exec(t, s, "SET default_transaction_isolation = '"+level+"'")
 					time.Sleep(time.Second) // until these writes are certain
-					c.SkewClock(2, 100*time.Millisecond)
+					widen(c, 1)
 
 					found := make(chan [][]string)
 					go func() {
@@ -131,6 +132,7 @@ func TestPostingsWhenSnapshotMoves(t *testing.T) {
 						found <- rows
 					}()
 					time.Sleep(20 * time.Millisecond)
+					c.Node(1).Clock().Adjust(func(i *hlc.Interval) { i.Latest = i.Earliest + time.Millisecond })
 					exec(t, old, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1 FROM doc LIMIT 1")
 					exec(t, writer, "DELETE FROM doc WHERE id = 2999")
 					require.Equal(t, [][]string{{"2998"}}, <-found, "the snapshot has moved")

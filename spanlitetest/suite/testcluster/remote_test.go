@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
@@ -80,6 +81,7 @@ func TestTrafficOfJoins(t *testing.T) {
 			}
 			for _, q := range queries {
 				assert.Contains(t, fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE "+q.text)), "Runs On: "+q.nodes)
+				time.Sleep(tick.Until(time.Second) + 50*time.Millisecond) // heartbeats must not count
 				before := traffic()
 				got := exec(t, s, q.text)
 				assert.Less(t, traffic()-before, int64(5000), "%d rows: %s", rows, q.text)

@@ -146,6 +146,7 @@ func countRoundTrips(t *testing.T, agents bool) {
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 2)
 		}
+		separate(c, func(int, int) time.Duration { return 0 }) // the intervals of the clocks are as after a long time
 		exec(t, s, fmt.Sprint("SET spanlite.remote_execution = ", agents))
 		toClient := took("SELECT 1")
 		for _, k := range roundTripCases {
@@ -161,6 +162,9 @@ func countRoundTrips(t *testing.T, agents bool) {
 					sum += took(statement) - toClient
 				}
 				least = min(least, sum)
+			}
+			if strings.Contains(k.text, "REPEATABLE READ") {
+				least -= 1200 * time.Microsecond // the margins of its wait do not depend on the distance
 			}
 			trips := int(least.Round(roundTrip) / roundTrip)
 			assert.LessOrEqual(t, trips, k.trips, k.name)

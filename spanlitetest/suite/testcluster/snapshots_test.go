@@ -19,8 +19,9 @@ var isolationLevels = []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABL
 func eachPlacement(t *testing.T, skew time.Duration, f func(where string, a, b, c *Session)) {
 	tc := cluster.Start(t, cluster.Options{})
 	exec(t, connect(t, tc, 1), "CREATE TABLE x (a int); CREATE TABLE y (a int); CREATE TABLE o (a int); ALTER SYSTEM SET max_prepared_transactions = 1")
-	tc.SkewClock(1, skew)
-	tc.SkewClock(3, -skew)
+	if skew > 0 {
+		lagClocks(tc, skew)
+	}
 	for _, at := range [][3]int{{2, 2, 2}, {1, 2, 3}, {1, 3, 2}, {2, 1, 3}, {2, 3, 1}, {3, 1, 2}, {3, 2, 1}} {
 		f(fmt.Sprint("nodes ", at), connect(t, tc, at[0]), connect(t, tc, at[1]), connect(t, tc, at[2]))
 	}

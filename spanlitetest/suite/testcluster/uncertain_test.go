@@ -84,6 +84,7 @@ func TestOutputEndsUncertainty(t *testing.T) {
 		for _, test := range snapshotReads {
 			exec(t, writer, "TRUNCATE t, u; INSERT INTO t SELECT i, 0 FROM generate_series(1, 100) i; INSERT INTO u VALUES (1, 0)")
 			change := sync.OnceFunc(func() { exec(t, writer, "UPDATE t SET n = n + 1; UPDATE u SET n = n + 1") })
+			widen(c, 1)
 			require.NoError(t, test.read(t.Context(), reader, change), test.name)
 			require.Equal(t, [][]string{{"1"}}, exec(t, writer, "SELECT n FROM u"), test.name)
 		}
@@ -136,6 +137,7 @@ func TestUncertainStatement(t *testing.T) {
 			exec(t, reader, "TRUNCATE log")
 			exec(t, reader, "BEGIN ISOLATION LEVEL READ COMMITTED")
 			exec(t, reader, "SELECT n FROM u")
+			widen(c, 1)
 			changed := make(chan error, 1)
 			go func() {
 				_, err := writer.Exec(t.Context(), "SELECT pg_sleep(0.05); BEGIN; UPDATE t SET n = n + 1; UPDATE u SET n = n + 1; COMMIT")
@@ -162,6 +164,7 @@ func TestUncertainXmin(t *testing.T) {
 		moveLease(t, c, splitBefore(t, c, "t"), 1)
 		moveLease(t, c, splitBefore(t, c, "u"), 2)
 		exec(t, reader, "BEGIN ISOLATION LEVEL READ COMMITTED; INSERT INTO t VALUES (NULL)")
+		widen(c, 1)
 		changed := make(chan error, 1)
 		go func() {
 			_, err := writer.Exec(t.Context(), "SELECT pg_sleep(0.05); BEGIN; UPDATE t SET n = 1 WHERE n = 0; UPDATE u SET n = 1; COMMIT")

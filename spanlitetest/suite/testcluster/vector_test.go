@@ -220,8 +220,7 @@ func TestVectorFaults(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{Seed: 1})
 		s := connect(t, c, 1)
 		createItems(t, s, 1100)
-		c.SkewClock(2, 100*time.Millisecond)
-		c.SkewClock(3, -100*time.Millisecond)
+		lagClocks(c, 20*time.Millisecond)
 		ctx, cancel := context.WithCancel(t.Context())
 		var writers sync.WaitGroup
 		defer writers.Wait()

@@ -352,7 +352,7 @@ func nowFn(name string) *expr.Function {
 
 // clockNow returns the present time of the node.
 func clockNow(ec *ctx) int64 {
-	return types.TimestampFromTime(ec.Clock.Now()) + ec.SkewMicros
+	return types.TimestampFromTime(ec.Clock.Date())
 }
 
 // dateBin implements date_bin. It returns the start of the bin that contains ts, where bins have the length v.
@@ -653,8 +653,11 @@ func currentTime(ec *ctx, precision int32) (datum, error) {
 // sleep waits for the given number of seconds, or until the statement is cancelled.
 func sleep(ec *ctx, seconds float64) (datum, error) {
 	d := time.Duration(min(seconds, math.MaxInt64/2/1e9) * float64(time.Second))
-	if d > 0 && ec.Clock.SleepUntil(ec.Ctx, ec.Clock.Now().Add(d)) != nil {
-		return null, ec.Canceled()
+	// The cluster's time may pass more slowly than the timer's.
+	for timer, end := ec.Clock.Time(), ec.Clock.Date().Add(d); d > 0; d = min(d/2, end.Sub(ec.Clock.Date())) {
+		if timer.SleepUntil(ec.Ctx, timer.Now().Add(d)) != nil {
+			return null, ec.Canceled()
+		}
 	}
 	return str(""), nil
 }

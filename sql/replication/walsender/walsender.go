@@ -56,7 +56,7 @@ func (w *Sender) Present() (hlc.Timestamp, error) {
 	if err := t.Settle(w.state.Ctx, txn.ForOutput); err != nil {
 		return 0, err
 	}
-	return t.ReadTimestamp(), w.state.WaitUntil(t.ReadTimestamp())
+	return t.ReadTimestamp(), nil
 }
 
 // BindFilter implements replication.Host.

@@ -48,7 +48,7 @@ func (e *Node) work(ctx context.Context, at hlc.Timestamp) *Txn {
 func (e *Node) NewWorker(ctx context.Context, coll *catalog.Collection) *Worker {
 	w := &Worker{e: e, coll: coll, ec: expr.NewEvalContext(ctx, types.DefaultSettings())}
 	w.ec.Meter = &types.Meter{Interrupted: func() error { return context.Cause(ctx) }}
-	w.ec.Clock = e.Config.Clock.Time()
+	w.ec.Clock = e.Config.Clock
 	w.ec.TextSearch = lexicon.New(e.Config.Dictionaries, w.Catalog)
 	return w
 }

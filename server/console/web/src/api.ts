@@ -17,6 +17,8 @@ export interface NodeInfo {
   ranges: number;
   leases: number;
   load: number;
+  clock_bound_ns: number | null;
+  clock_error_ns: number | null;
 }
 
 export interface Finding {

@@ -24,6 +24,7 @@ export function Nodes({ status }: { status: Status }) {
     numeric("Leases", (n) => (n.live ? n.leases : null), count),
     numeric("Load, ms/s", (n) => (n.live ? n.load : null), approximate),
     numeric("Uptime", (n) => (n.live ? Math.max(Math.round((Date.now() - Date.parse(n.started)) / 1000), 0) : null), duration),
+    { title: "Clock", order: (n) => Math.abs(n.clock_error_ns ?? 0), cell: clock },
     { title: "Release", cell: (n) => n.version, order: (n) => n.version },
     { title: "Actions", kind: "actions", cell: actions },
   ];
@@ -101,6 +102,18 @@ function disk(n: NodeInfo) {
     <Bar fraction={1 - n.available_bytes / n.capacity_bytes} label={`Disk space in use on ${node(n.node)}`}>
       {bytes(n.available_bytes)} free
     </Bar>
+  );
+}
+
+function clock({ clock_bound_ns: bound, clock_error_ns: error }: NodeInfo) {
+  if (bound == null || error == null) return duration(null);
+  return (
+    <span class="stack" title="How exactly the node knows the cluster's time, and how far the machine's clock is from it">
+      within {duration(bound / 1e9)}
+      <small>
+        {duration(Math.abs(error) / 1e9)} {error < 0 ? "behind" : "ahead"}
+      </small>
+    </span>
   );
 }
 

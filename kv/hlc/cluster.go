@@ -1,0 +1,318 @@
+package hlc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/invariant"
+)
+
+// This file has the parts of a Clock that only a node with peers needs.
+
+// NewNodeClock returns a Clock that does not know the time yet. It learns it from other nodes, unless SetAlone is called.
+func NewNodeClock(m Machine) *Clock {
+	c := NewClock(func() int64 { return m.Wall().Microseconds() }, 0)
+	c.machine, c.doubts = m, make(chan struct{}, 1)
+	wall, now := m.Now()
+	c.interval.Store(&Interval{At: now, Since: now, WallLead: wall - now})
+	return c
+}
+
+// SetAlone makes the clock follow the machine's wall clock. The node must be the only one of its cluster.
+func (c *Clock) SetAlone() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.interval.Store(nil)
+}
+
+// Alone reports whether the clock follows its source instead of a cluster.
+func (c *Clock) Alone() bool { return c.interval.Load() == nil }
+
+// Validity is the time for which an interval stays valid without news from the timekeeper. It is longer than a fail-over.
+const Validity = 3 * time.Second
+
+// firstKeep is the time for which a clock that was alone keeps the time, until package timesync takes over.
+const firstKeep = 500 * time.Millisecond
+
+// Adjust lets f change the present interval, and returns the result. The time of a clock that was alone first becomes the cluster's
+// time. The clock must come from NewNodeClock.
+func (c *Clock) Adjust(f func(*Interval)) Interval {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Update(c.Peek()) // f may set physical time back
+	var i Interval
+	if old := c.interval.Load(); old != nil {
+		i = *old
+		i.advance(c.machine.Now())
+	} else {
+		wall, now := c.machine.Now()
+		t := c.Unskipped(c.Peek())
+		i = Interval{At: now, Since: now, WallLead: wall - now, Earliest: t, Latest: t, Expires: now + Validity, KeepsUntil: now + firstKeep}
+		c.doubt()
+	}
+	valid := i.Valid()
+	if f(&i); !valid && i.Valid() {
+		i.Guess, i.issued = 0, c.Unskipped(c.Peek())
+	}
+	c.interval.Store(&i)
+	return i
+}
+
+// Doubts returns a channel that receives a value when the interval needs attention before the next heartbeat.
+func (c *Clock) Doubts() <-chan struct{} { return c.doubts }
+
+func (c *Clock) doubt() {
+	select {
+	case c.doubts <- struct{}{}:
+	default:
+	}
+}
+
+// Unskipped converts a timestamp to the scale of an Interval.
+func (c *Clock) Unskipped(ts Timestamp) time.Duration {
+	return time.Duration(ts.Micros())*time.Microsecond - c.skips.Skipped()
+}
+
+// skipped is the inverse of Unskipped.
+func (c *Clock) skipped(t time.Duration) Timestamp {
+	return FromMicros(max(0, t+c.skips.Skipped()).Microseconds())
+}
+
+// read returns the results of Peek and Latest.
+func (c *Clock) read() (peek, latest Timestamp) {
+	// In this order, last has no guess that the node has accepted after it has forgotten i.
+	last := Timestamp(c.last.Load())
+	i := c.interval.Load()
+	if i == nil {
+		peek = c.Peek()
+		return peek, peek.Add(c.MaxOffset())
+	}
+	wall, now := c.machine.Now()
+	low, high, guess := i.ends(now)
+	peek = max(last, c.skipped(max(low, guess)))
+	switch {
+	case i.suspended(wall, now):
+		c.doubt()
+		return peek, Max
+	case !i.validAt(now) || low < i.issued || high-low > MaxWidth:
+		return peek, Max
+	case invariant.Mutated(invariant.NarrowInterval):
+		high -= (high - low) * 3 / 4
+	}
+	return peek, max(peek, c.skipped(high)).Add(slack)
+}
+
+// Latest returns a timestamp at or above all that any synchronized node has issued so far. It returns Max if this node is not
+// synchronized. now is a result of Now from after the events in question. It saves a lone node from reading its clock again.
+func (c *Clock) Latest(now Timestamp) Timestamp {
+	if c.Alone() {
+		return now.Add(c.MaxOffset())
+	}
+	_, latest := c.read()
+	return max(now, latest)
+}
+
+// Synchronized reports whether the node knows the cluster's time.
+func (c *Clock) Synchronized() bool { return c.Latest(0) != Max }
+
+// Width returns by how much another node's clock may be ahead of this one. It returns MaxWidth if this node is not synchronized.
+func (c *Clock) Width() time.Duration {
+	if c.Alone() {
+		return c.MaxOffset()
+	}
+	peek, latest := c.read()
+	return min(latest.Sub(peek), MaxWidth)
+}
+
+// Drifts returns Interval.Drifts.
+func (c *Clock) Drifts() bool {
+	i := c.interval.Load()
+	return i != nil && i.Drifts
+}
+
+// Impaired reports whether the node is not synchronized for a reason of its own, so that others should have its leases.
+func (c *Clock) Impaired() bool {
+	i := c.interval.Load()
+	return i != nil && (i.Drifts || i.Valid() && i.Width() > MaxWidth)
+}
+
+// SnapshotWait returns Interval.SnapshotWait.
+func (c *Clock) SnapshotWait() time.Duration {
+	if i := c.interval.Load(); i != nil {
+		return i.SnapshotWait
+	}
+	return 0
+}
+
+// ErrUnsynchronized means that a node has waited in vain for the cluster's time.
+var ErrUnsynchronized = errors.New("this node does not know the time of the cluster")
+
+const (
+	// synchronizeWait is longer than an election and the start of an era.
+	synchronizeWait = 15 * time.Second
+	synchronizePoll = 5 * time.Millisecond
+)
+
+// synchronize is like read, but first waits until the node is synchronized.
+func (c *Clock) synchronize(ctx context.Context) (peek, latest Timestamp, err error) {
+	for waited := time.Duration(0); err == nil; waited += synchronizePoll {
+		if peek, latest = c.read(); latest != Max {
+			return peek, latest, nil
+		}
+		if waited > synchronizeWait {
+			return 0, 0, ErrUnsynchronized
+		}
+		err = c.sleep(ctx, synchronizePoll)
+	}
+	return 0, 0, err
+}
+
+// WaitUntil waits until the cluster's time has certainly reached ts. Later results of Now are above ts. The error is the cause of ctx, or
+// ErrUnsynchronized.
+func (c *Clock) WaitUntil(ctx context.Context, ts Timestamp) error {
+	for {
+		peek, _, err := c.synchronize(ctx)
+		if err != nil {
+			return err
+		}
+		if peek.Micros() >= ts.Micros() {
+			c.Update(ts)
+			return nil
+		}
+		if err := c.sleep(ctx, ts.Sub(peek)); err != nil {
+			return err
+		}
+	}
+}
+
+// Pass waits until this node's clock has reached ts, even if the node is not synchronized. ts must be near.
+func (c *Clock) Pass(ts Timestamp) {
+	for ts.Sub(c.Peek()) > 0 {
+		if c.Alone() {
+			time.Sleep(ts.Sub(c.Peek()))
+			break // its source may stand still
+		}
+		_ = c.sleep(context.Background(), min(ts.Sub(FromMicros(c.Physical())), leadMax))
+	}
+	c.Update(ts)
+}
+
+// Present returns a timestamp above all commits that have ended on any node. It waits for the width of the interval, like WaitUntil.
+func (c *Clock) Present(ctx context.Context) (Timestamp, error) {
+	_, latest, err := c.synchronize(ctx)
+	if err == nil {
+		err = c.WaitUntil(ctx, latest)
+	}
+	return c.Now(), err
+}
+
+// CommitTime returns a new timestamp that is at most Interval.CommitLag behind the cluster's time at the call. It waits only on a
+// node whose interval is unusually wide, like WaitUntil.
+func (c *Clock) CommitTime(ctx context.Context) (Timestamp, error) {
+	if c.Alone() {
+		return c.Now(), nil
+	}
+	peek, latest, err := c.synchronize(ctx)
+	if from := latest.Add(-c.interval.Load().CommitLag); err == nil && from > peek {
+		err = c.WaitUntil(ctx, from)
+	}
+	return c.Now(), err
+}
+
+// sleep waits until the clock has advanced by about d.
+func (c *Clock) sleep(ctx context.Context, d time.Duration) error {
+	d += Spread.Of(2*d) + time.Microsecond
+	if !c.Alone() && c.machine.Nap(d) {
+		return nil
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// Stamp is the clock of a node in a message. It is a Timestamp, rounded up so that it is even exactly if the node was synchronized.
+type Stamp uint64
+
+// Synchronized reports whether the cluster's time had reached the stamp when it was made.
+func (s Stamp) Synchronized() bool { return s&1 == 0 }
+
+// Stamp returns a stamp at or above all timestamps that the node knows.
+func (c *Clock) Stamp() Stamp {
+	peek, latest := c.read()
+	if latest == Max {
+		return Stamp(peek | 1)
+	}
+	return Stamp(peek+1) &^ 1
+}
+
+const (
+	// leadMax is the longest time for which Receive waits. It is more than the lead of a node that has just restarted.
+	leadMax = 1500 * time.Millisecond
+	// contradiction is the smallest lead of a stamp over Interval.Latest that rounding does not explain.
+	contradiction = time.Millisecond
+	// followsFor spans several heartbeats.
+	followsFor = time.Second
+)
+
+// Receive moves the clock to the stamp of a message, which must not be handled before. After an error, it must not be handled at all.
+//
+// The clock of an unsynchronized sender may be ahead of the cluster's time. A node that knows better must not follow it. So it waits
+// until the stamp has passed, or refuses it if this would take more than 1.5 s.
+func (c *Clock) Receive(s Stamp) error {
+	for !c.tryReceive(s) {
+		lead := Timestamp(s).Sub(FromMicros(c.Physical()))
+		if lead > leadMax {
+			return fmt.Errorf("the sender's clock is %s ahead", lead)
+		}
+		_ = c.sleep(context.Background(), lead)
+	}
+	return nil
+}
+
+func (c *Clock) tryReceive(s Stamp) (ok bool) {
+	ts := Timestamp(s)
+	switch peek, latest := c.read(); {
+	case c.Alone():
+		ok = ts.Sub(peek) <= leadMax
+	case latest != Max && ts.Micros() <= peek.Micros(): // the usual case
+		ok = true
+	default:
+		c.Adjust(func(i *Interval) {
+			// Update under the mutex, because the interval may become valid at any time.
+			if ok = s.Synchronized() || i.guesses() || ts.Micros() <= peek.Micros(); ok {
+				c.follow(i, s)
+				c.Update(ts)
+			}
+		})
+	}
+	if ok {
+		c.Update(ts)
+	}
+	return ok
+}
+
+// follow moves physical time to a stamp.
+func (c *Clock) follow(i *Interval, s Stamp) {
+	t := c.Unskipped(Timestamp(s))
+	if !s.Synchronized() {
+		if i.guesses() {
+			i.Guess = max(i.Guess, t)
+		}
+		return
+	}
+	if i.Latest != 0 && t > i.Latest+contradiction { // a new era has begun, or a monotonic clock is wrong
+		i.Forget()
+		c.doubt()
+	}
+	if i.Latest != 0 {
+		t = max(i.Earliest, min(t, i.Latest))
+	}
+	i.Earliest, i.Guess, i.followsUntil = t, 0, i.At+followsFor
+}

@@ -1,0 +1,172 @@
+package timesync
+
+import (
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+const (
+	// keepsFor is the time for which the timekeeper's clock runs at full speed after a look at its lease. Its successor waits for handover,
+	// unless all nodes answer.
+	keepsFor = 3 * period
+	handover = keepsFor + silence + period
+	// eraWait is the time after which all intervals of earlier timekeepers have expired.
+	eraWait = hlc.Validity + silence + period
+	// shrinksSoon is the width that the timekeeper's interval loses in half a minute.
+	shrinksSoon = 18 * time.Millisecond
+	// errorMax is the largest difference from the wall clocks that the timekeeper corrects without a new era.
+	errorMax = 500 * time.Millisecond
+)
+
+// keeper is the state of a node that has the lease of range 1. Its times are on the monotonic clock.
+type keeper struct {
+	term uint64
+	// since is the time at which the node has found the lease, or has proposed an era.
+	since time.Duration
+	// proposed is the era that this node is about to begin, or zero.
+	proposed Era
+	// lag was the difference from the wall clocks when the era was proposed.
+	lag time.Duration
+}
+
+// keepTimeLocked does the work of the timekeeper, if this node has the lease. The view is not older than asked. It reports whether it has
+// begun an era.
+func (s *Synchronizer) keepTimeLocked(i *hlc.Interval, asked time.Duration) (began bool) {
+	k := &s.keeper
+	lag, byMajority := s.lagLocked(i)
+	if i.Latest == 0 && byMajority && lag > errorMax && s.allHeardLocked(i, func(p *peer) bool { return p.last.latest == 0 }) {
+		// A jump ends all leases. So it is best made before the elections, when the whole cluster starts.
+		i.Guess, lag = max(i.Earliest, i.Guess)+lag, 0
+	}
+	if s.view.First == nil || i.Drifts {
+		i.KeepsUntil = 0
+		return false
+	}
+	if k.term != s.view.Term {
+		*k = keeper{term: s.view.Term, since: i.At}
+	}
+	// A quorum would have told this node of a later era, and of any interval.
+	informed := s.quorumLocked(i, func(p *peer) bool { return p.answered >= max(k.since, i.Since) })
+	switch {
+	case k.proposed != 0 && k.proposed == s.era:
+		if began = s.tryBeginLocked(i, lag); !began {
+			return false
+		}
+	case informed && s.needsEraLocked(i, lag):
+		s.enterLocked(i, s.era.next(s.cfg.Store))
+		k.proposed, k.since, k.lag = s.era, i.At, lag
+		return false
+	case i.Latest == 0 || !informed && !i.Valid() || !s.coversLocked(i.Latest):
+		return false
+	}
+	i.Expires = max(i.Expires, asked+hlc.Validity)
+	resigned := func(p *peer) bool { return p.answered >= k.since && !p.last.leased }
+	if began || i.At < i.KeepsUntil || asked-k.since >= handover || s.allLocked(i, resigned) {
+		i.KeepsUntil, i.Slew = asked+keepsFor, hlc.MaxSlew
+		if i.Width() == 0 && !began {
+			i.Slew = min(max(hlc.PPM(lag.Microseconds()), -hlc.MaxSlew), hlc.MaxSlew) // this rate ends the lag in a second
+		}
+	}
+	return began
+}
+
+// needsEraLocked reports whether the timekeeper must make the time jump, or change its rate.
+func (s *Synchronizer) needsEraLocked(i *hlc.Interval, lag time.Duration) bool {
+	switch {
+	case i.Latest == 0:
+		return s.allHeardLocked(i, func(p *peer) bool { return !p.last.valid })
+	case i.Width() > hlc.MaxWidth/2:
+		return true
+	case i.Width() > shrinksSoon && !i.Valid() && s.allLocked(i, func(*peer) bool { return true }):
+		return true // after an outage, and if no node is missing, an era costs less than a wide interval
+	case i.Slow:
+		return lag > 0 // zero may mean that the lag is unknown
+	}
+	return lag.Abs() > errorMax
+}
+
+// tryBeginLocked begins the proposed era if no node can use an earlier one any more.
+func (s *Synchronizer) tryBeginLocked(i *hlc.Interval, lag time.Duration) bool {
+	k := &s.keeper
+	stored := func(p *peer) bool { return p.last.stored == s.era }
+	if s.cfg.Disk.Era() != s.era || !s.quorumLocked(i, stored) {
+		return false
+	}
+	if !s.allLocked(i, stored) && i.At-k.since < eraWait {
+		return false
+	}
+	issued := s.cfg.Clock.Unskipped(s.cfg.Clock.Peek())
+	i.Guess = max(issued, max(i.Earliest, i.Guess)+max(0, lag))
+	// The lease reaches the new time only after a quorum has followed the jump. So each later timekeeper begins above it.
+	if !s.coversLocked(i.Guess) {
+		return false
+	}
+	i.Earliest, i.Latest, i.Slow, k.proposed = i.Guess, i.Guess, lag < -errorMax*9/10, 0
+	return true
+}
+
+// coversLocked reports whether the lease of range 1 reaches beyond t.
+func (s *Synchronizer) coversLocked(t time.Duration) bool {
+	return t < s.cfg.Clock.Unskipped(s.view.Until)
+}
+
+// quorumLocked reports whether this store and the peers that meet a condition are a quorum of range 1.
+func (s *Synchronizer) quorumLocked(i *hlc.Interval, cond func(*peer) bool) bool {
+	stores := map[keys.StoreID]bool{s.cfg.Store: true}
+	for id, p := range s.heardLocked(i.At) {
+		stores[id] = cond(p)
+	}
+	return s.view.First.HasQuorum(stores)
+}
+
+// allLocked reports whether all other stores are heard, and meet a condition.
+func (s *Synchronizer) allLocked(i *hlc.Interval, cond func(*peer) bool) bool {
+	return len(s.silentLocked(i.At)) == 0 && s.allHeardLocked(i, cond)
+}
+
+// silentLocked returns the other stores without a recent reading.
+func (s *Synchronizer) silentLocked(now time.Duration) (stores []keys.StoreID) {
+	for id := range s.view.Regions {
+		if p := s.peers[id]; id != s.cfg.Store && (p == nil || now-p.arrived >= silence) {
+			stores = append(stores, id)
+		}
+	}
+	slices.Sort(stores)
+	return stores
+}
+
+func (s *Synchronizer) allHeardLocked(i *hlc.Interval, cond func(*peer) bool) bool {
+	for _, p := range s.heardLocked(i.At) {
+		if !cond(p) {
+			return false
+		}
+	}
+	return true
+}
+
+// lagLocked returns by how much a majority of the wall clocks is at least ahead of this node's time. It is negative if they are behind.
+// If this node hears no majority of all nodes, byMajority is false, and a quorum of range 1 must be unanimous.
+func (s *Synchronizer) lagLocked(i *hlc.Interval) (lag time.Duration, byMajority bool) {
+	if i.Latest != 0 && s.view.First == nil {
+		return 0, false // the result would not be used
+	}
+	now := max(i.Earliest, i.Guess)
+	leads := []time.Duration{i.At + i.WallLead - now}
+	for _, p := range s.heardLocked(i.At) {
+		if wall, ok := p.wall(i); ok {
+			leads = append(leads, wall-now)
+		}
+	}
+	majority := max(len(leads), len(s.view.Regions))/2 + 1
+	if byMajority = len(leads) >= max(majority, 2); !byMajority {
+		if s.view.First == nil || !s.quorumLocked(i, func(p *peer) bool { _, ok := p.wall(i); return ok }) {
+			return 0, false
+		}
+		majority = len(leads)
+	}
+	slices.Sort(leads)
+	return max(0, leads[len(leads)-majority]) + min(0, leads[majority-1]), byMajority
+}

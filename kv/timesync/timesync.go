@@ -1,0 +1,304 @@
+// Package timesync gives each node an interval that contains the cluster's time (hlc.Interval). It needs monotonic clocks with a limited
+// drift, and no NTP.
+//
+//	timekeeper                     any other node
+//	t exactly ── any message ────> Earliest: the time has reached the message's stamp
+//	          ── heartbeat ──────> Latest:   the sender's Latest, plus the round trip
+//
+// The leaseholder of range 1 is the timekeeper (keeper.go). Its clock follows the majority of the machines' wall clocks. All other
+// clocks run a little more slowly, and catch up with each message. Each heartbeat of a store carries a reading (reading.go), so a node learns
+// the time through any peer. The readings also show a clock that drifts, and decide how long snapshots wait (snapshots.go).
+//
+// DESIGN.md has the proof, and the use of the interval in transactions.
+package timesync
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tick"
+)
+
+// Config configures a Synchronizer. All fields are required.
+type Config struct {
+	Store keys.StoreID
+	// Clock is a result of hlc.NewNodeClock.
+	Clock *hlc.Clock
+	Disk  Disk
+	// View returns the present state of the cluster.
+	View func() View
+	// Send sends the result of Synchronizer.Reading to a store, before its next heartbeat. It must not block.
+	Send func(to keys.StoreID)
+	// Began is called when this node has begun an era. lag is how far the cluster's time was behind the wall clocks.
+	Began func(lag time.Duration)
+}
+
+// Disk remembers the highest era. Its methods do not block.
+type Disk interface {
+	// StoreEra begins to store an era. Era returns the highest one that is durable.
+	StoreEra(Era)
+	Era() Era
+}
+
+// View describes the cluster.
+type View struct {
+	// Regions has all stores that may be running, with the names of their regions.
+	Regions map[keys.StoreID]string
+	// First is range 1 if this store has its lease, and nil otherwise. Term and Until belong to this lease.
+	First *kv.RangeDescriptor
+	Term  uint64
+	Until hlc.Timestamp
+}
+
+const (
+	// period is the time between two heartbeats. A node without a valid interval looks for the lease of range 1 at each hurry.
+	period = 200 * time.Millisecond
+	hurry  = 50 * time.Millisecond
+	// silence is the age at which a reading no longer counts. It is also the longest time for which a lease outlasts its last heartbeat.
+	silence = 1200 * time.Millisecond
+)
+
+// Synchronizer maintains the interval of one node's clock. It is safe for concurrent use.
+type Synchronizer struct {
+	cfg     Config
+	process uint64
+	wake    chan struct{}
+
+	// mu guards the other fields. It is taken before the mutex of the clock.
+	mu    sync.Mutex
+	era   Era
+	peers map[keys.StoreID]*peer
+	view  View
+	// told is the last standing that was sent to all peers.
+	told      standing
+	keeper    keeper
+	snapshots snapshots
+}
+
+// New returns a Synchronizer. The caller must call Run.
+func New(cfg Config) *Synchronizer {
+	return &Synchronizer{cfg: cfg, process: rand.Uint64(), wake: make(chan struct{}, 1), era: cfg.Disk.Era(), peers: map[keys.StoreID]*peer{}}
+}
+
+// Share ends the time in which the node was alone. Its clock then has the cluster's time.
+func (s *Synchronizer) Share() { s.adjust(func(*hlc.Interval) {}) }
+
+// adjust calls f with both mutexes held.
+func (s *Synchronizer) adjust(f func(*hlc.Interval)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if i := s.cfg.Clock.Adjust(f); s.standingLocked(&i) != s.told {
+		select {
+		case s.wake <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// Run does the periodic work until ctx ends. A node that is alone has none.
+func (s *Synchronizer) Run(ctx context.Context) {
+	for {
+		var next <-chan time.Time
+		if !s.cfg.Clock.Alone() {
+			next = tick.After(s.step())
+		}
+		select {
+		case <-next:
+		case <-s.wake:
+		case <-s.cfg.Clock.Doubts():
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// step does the periodic work once, and returns its period.
+func (s *Synchronizer) step() time.Duration {
+	var asked time.Duration
+	s.cfg.Clock.Adjust(func(i *hlc.Interval) { asked = i.At })
+	view := s.cfg.View()
+	var before, after standing
+	var began bool
+	var lag time.Duration
+	s.adjust(func(i *hlc.Interval) {
+		s.view = view
+		s.judgeDriftLocked(i)
+		began = s.keepTimeLocked(i, asked)
+		s.agreeOnWaitLocked(i)
+		before, after, lag = s.told, s.standingLocked(i), s.keeper.lag
+		s.told = after
+	})
+	if after != before {
+		for _, to := range slices.Sorted(maps.Keys(view.Regions)) {
+			if to != s.cfg.Store {
+				s.cfg.Send(to)
+			}
+		}
+	}
+	if began {
+		s.cfg.Began(lag)
+	}
+	if after.valid {
+		return period
+	}
+	return hurry
+}
+
+func (s *Synchronizer) standingLocked(i *hlc.Interval) standing {
+	return standing{
+		process: s.process, era: s.era, stored: s.cfg.Disk.Era(), since: i.Since, valid: i.Valid(), drifts: i.Drifts,
+		leased: s.view.First != nil, holds: i.At < s.snapshots.holdsUntil,
+	}
+}
+
+// heardLocked yields the peers whose readings are recent.
+func (s *Synchronizer) heardLocked(now time.Duration) iter.Seq2[keys.StoreID, *peer] {
+	return func(yield func(keys.StoreID, *peer) bool) {
+		for id, p := range s.peers {
+			if now-p.arrived < silence && !yield(id, p) {
+				return
+			}
+		}
+	}
+}
+
+// Reading returns the message for a store. The sooner it is sent, the narrower that store's interval is.
+func (s *Synchronizer) Reading(to keys.StoreID) []byte {
+	var r reading
+	s.adjust(func(i *hlc.Interval) {
+		r = reading{
+			standing: s.standingLocked(i), at: i.At, earliest: i.Earliest, latest: i.Latest, expires: i.Expires, wallLead: i.WallLead,
+			slow: i.Slow, wait: s.snapshots.wait,
+		}
+		if p := s.peers[to]; p != nil && p.arrived >= i.Since {
+			r.echo = echo{p.last.process, p.last.at, p.arrived}
+		}
+	})
+	c := kv.Coder{Buf: make([]byte, 0, 128)}
+	r.code(&c)
+	return c.Buf
+}
+
+// Receive handles the result of another store's Reading. Messages may be lost, late or repeated.
+func (s *Synchronizer) Receive(from keys.StoreID, message []byte) {
+	var r reading
+	c := kv.NewDecoder(message)
+	if r.code(c); c.Done() != nil {
+		return
+	}
+	answer := false
+	s.adjust(func(i *hlc.Interval) { answer = s.receiveLocked(i, from, &r) })
+	if answer {
+		s.cfg.Send(from)
+	}
+}
+
+// receiveLocked reports whether the sender waits for an answer.
+func (s *Synchronizer) receiveLocked(i *hlc.Interval, from keys.StoreID, r *reading) (answer bool) {
+	p := s.peers[from]
+	if p != nil && p.last.process == r.process && r.at < p.last.at {
+		return false
+	}
+	if p == nil || p.last.process != r.process || p.last.since != r.since {
+		p = new(peer)
+		s.peers[from] = p
+	}
+	answer = p.last.standing != r.standing
+	p.last, p.arrived = *r, i.At
+	s.enterLocked(i, r.era)
+	if r.echo.process != s.process || r.echo.sent < i.Since {
+		return answer
+	}
+	p.answered = r.echo.sent
+	if p.measure(i.At, i.Since); i.At < p.disagreesUntil {
+		s.judgeDriftLocked(i)
+	} else if valid := i.Valid(); r.era == s.era && r.latest != 0 && !i.Drifts {
+		if narrow(i, r); !valid {
+			s.agreeOnWaitLocked(i)
+		}
+	}
+	s.noteAnswerLocked(i.At)
+	return answer
+}
+
+// enterLocked ends the present era on this node if the given one is higher.
+func (s *Synchronizer) enterLocked(i *hlc.Interval, era Era) {
+	if era > s.era {
+		s.era = era
+		s.cfg.Disk.StoreEra(era)
+		i.Forget()
+	}
+}
+
+// narrow intersects the interval with that of a reading of the same era.
+func narrow(i *hlc.Interval, r *reading) {
+	age := max(0, r.age(i.At))
+	latest := r.latest + age + hlc.Spread.Of(age)
+	switch {
+	case i.Latest == 0:
+		i.Earliest, i.Latest, i.Slow = r.earliest, latest, r.slow
+	case latest+jitter < i.Earliest || r.earliest > i.Latest+jitter:
+		return // one of the clocks has broken the limit of drift; stamps and measurements show which
+	default:
+		i.Earliest = max(i.Earliest, r.earliest)
+		i.Latest = max(i.Earliest, min(i.Latest, latest))
+	}
+	if left := r.expires - r.at; left > 0 {
+		i.Expires = max(i.Expires, i.At-age+left-relativeDrift.Of(left))
+	}
+}
+
+// judgeDriftLocked stops the node from serving while its monotonic clock disagrees with those of most nodes that it hears.
+func (s *Synchronizer) judgeDriftLocked(i *hlc.Interval) {
+	nodes, against := 1, 0
+	for _, p := range s.heardLocked(i.At) {
+		if nodes++; i.At < p.disagreesUntil {
+			against++
+		}
+	}
+	if i.Drifts = against > nodes/2 || i.Drifts && against > 0 && against == nodes-1; i.Drifts {
+		i.Forget()
+	}
+}
+
+// Status describes the clocks of a node.
+type Status struct {
+	// Synchronized is false if the node serves no requests for lack of the time. Drifts says that its monotonic clock is the reason.
+	Synchronized, Drifts bool
+	// Bound is the width of its interval.
+	Bound time.Duration
+	// Error is how far the machine's wall clock is ahead of the middle of the interval. It is zero unless the node is synchronized.
+	Error time.Duration
+}
+
+func (r *reading) status() Status {
+	if !r.valid {
+		return Status{Drifts: r.drifts}
+	}
+	bound := r.latest - r.earliest
+	return Status{Synchronized: bound <= hlc.MaxWidth, Bound: bound, Error: r.at + r.wallLead - r.earliest - bound/2}
+}
+
+// Status describes this store, and those from which it gets heartbeats.
+func (s *Synchronizer) Status() map[keys.StoreID]Status {
+	all := map[keys.StoreID]Status{s.cfg.Store: {Synchronized: true}}
+	if !s.cfg.Clock.Alone() {
+		s.adjust(func(i *hlc.Interval) {
+			own := reading{standing: s.standingLocked(i), at: i.At, earliest: i.Earliest, latest: i.Latest, wallLead: i.WallLead}
+			own.valid = own.valid && s.cfg.Clock.Synchronized()
+			all[s.cfg.Store] = own.status()
+			for id, p := range s.heardLocked(i.At) {
+				all[id] = p.last.status()
+			}
+		})
+	}
+	return all
+}

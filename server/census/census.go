@@ -1,0 +1,191 @@
+// Package census counts the sessions of roles and databases with a CONNECTION LIMIT, at the cost of two calls for each log-in.
+//
+// The live node with the lowest ID is the counter. The other nodes send it their numbers at each such log-in and log-out, and once a second.
+// The counter asks all nodes only when it sees a limit for the first time, because they may not have reported these sessions yet.
+// It stores nothing, and forgets the numbers of a silent node. Concurrent log-ins may exceed a limit, as in PostgreSQL.
+package census
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// The calls.
+const (
+	CallCount  = "census.count"  // Request -> Counts
+	CallReport = "census.report" // -> Report
+)
+
+const (
+	reportEvery = time.Second
+	reportLife  = 3 * reportEvery
+)
+
+// Counts has the sessions of roles and databases.
+type Counts = map[catalog.ID]int32
+
+// Report has the sessions of one node.
+type Report struct {
+	Node   keys.NodeID
+	At     hlc.Timestamp
+	Counts Counts
+	// arrived is the result of hlc.Clock.Elapsed on the counter.
+	arrived int64
+}
+
+// Request is a report, and a question for the sessions of the other nodes.
+type Request struct {
+	Report
+	// Limited has the versions of the roles and databases in question.
+	Limited map[catalog.ID]uint32
+}
+
+// Census is the part of one node. It is safe for concurrent use.
+type Census struct {
+	peers   *peer.Set
+	clock   *hlc.Clock
+	local   func() Counts
+	changed chan struct{}
+
+	mu      sync.Mutex
+	reports map[keys.NodeID]Report
+	// known has the versions for which all nodes were asked.
+	known map[catalog.ID]uint32
+}
+
+// New returns a Census. local returns a new map with this node's sessions of the roles and databases that have a limit. The caller must call Run.
+func New(peers *peer.Set, clock *hlc.Clock, local func() Counts) *Census {
+	return &Census{peers: peers, clock: clock, local: local, changed: make(chan struct{}, 1), reports: map[keys.NodeID]Report{}, known: map[catalog.ID]uint32{}}
+}
+
+// Changed says that a session with a limit has begun, has ended or was refused.
+func (c *Census) Changed() {
+	select {
+	case c.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Run sends reports until ctx ends. It sends none while the node has no sessions with a limit.
+func (c *Census) Run(ctx context.Context) {
+	for due := false; ; {
+		select {
+		case <-tick.After(reportEvery):
+		case <-c.changed:
+			due = true
+		case <-ctx.Done():
+			return
+		}
+		if !c.peers.Registry.Alone() {
+			r, counter := c.Report(), c.findCounter()
+			if due || len(r.Counts) > 0 {
+				_, _ = c.send(ctx, counter, Request{Report: r}) // the next report follows soon
+			}
+			due = len(r.Counts) > 0
+		}
+	}
+}
+
+// Report answers CallReport.
+func (c *Census) Report() Report {
+	return Report{Node: c.peers.Self, At: c.clock.Now(), Counts: c.local()}
+}
+
+// Others returns the sessions of the other nodes, and counts one more on this node. The caller must then call Changed.
+func (c *Census) Others(ctx context.Context, limited map[catalog.ID]uint32) Counts {
+	if c.peers.Registry.Alone() {
+		return nil
+	}
+	req := Request{c.Report(), limited}
+	for id := range limited {
+		req.Counts[id]++
+	}
+	counts, err := c.send(ctx, c.findCounter(), req)
+	if err != nil {
+		c.askAll(ctx)
+		return c.sum(&req)
+	}
+	return counts
+}
+
+// findCounter returns the counter. Any other node forgets which limits it knows, because it gets no reports.
+func (c *Census) findCounter() keys.NodeID {
+	live := c.peers.Others(func(s liveness.Status) bool { return s.Supports && s.State != liveness.Decommissioned })
+	counter := slices.Min(append(live, c.peers.Self))
+	if counter != c.peers.Self {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		clear(c.known)
+	}
+	return counter
+}
+
+func (c *Census) send(ctx context.Context, counter keys.NodeID, req Request) (Counts, error) {
+	if counter == c.peers.Self {
+		return c.Count(ctx, req)
+	}
+	return peer.CallWithin[Counts](ctx, 2*peer.Timeout, c.peers.Send, counter, CallCount, req)
+}
+
+// Count answers CallCount.
+func (c *Census) Count(ctx context.Context, req Request) (Counts, error) {
+	if !c.knows(req.Limited) {
+		if c.askAll(ctx); ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		c.mu.Lock()
+		maps.Copy(c.known, req.Limited)
+		delete(c.reports, req.Node) // its answer is later than its request, but lacks the new session
+		c.mu.Unlock()
+	}
+	c.note(req.Report)
+	return c.sum(&req), nil
+}
+
+func (c *Census) knows(limited map[catalog.ID]uint32) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for id, version := range limited {
+		if v, ok := c.known[id]; !ok || v < version {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *Census) askAll(ctx context.Context) {
+	c.note(c.Report())
+	peer.Ask(ctx, c.peers, c.peers.Live(), peer.Timeout, CallReport, peer.None{}, func(_ keys.NodeID, r Report) { c.note(r) })
+}
+
+func (c *Census) note(r Report) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r.arrived = c.clock.Elapsed(); r.At >= c.reports[r.Node].At {
+		c.reports[r.Node] = r
+	}
+}
+
+func (c *Census) sum(req *Request) Counts {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	sum, oldest := Counts{}, c.clock.Elapsed()-reportLife.Microseconds()
+	for id := range req.Limited {
+		for node, r := range c.reports {
+			if node != req.Node && r.arrived >= oldest {
+				sum[id] += r.Counts[id]
+			}
+		}
+	}
+	return sum
+}
