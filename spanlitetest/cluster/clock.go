@@ -20,6 +20,8 @@ type clock struct {
 type clockErrors struct {
 	skew, since, gained time.Duration
 	drift               hlc.PPM
+	// stopped says that both clocks stand still at since.
+	stopped bool
 }
 
 func (c *clock) Wall() time.Duration {
@@ -32,10 +34,20 @@ func (c *clock) Now() (wall, monotonic time.Duration) {
 	if e == nil {
 		return now, now
 	}
+	if e.stopped {
+		now = e.since
+	}
 	return now + e.skew, now + e.gained + e.drift.Of(now-e.since)
 }
 
-func (c *clock) Nap(time.Duration) bool { return false }
+// Nap keeps a node from polling a stopped clock each microsecond.
+func (c *clock) Nap(time.Duration) bool {
+	if e := c.errors.Load(); e == nil || !e.stopped {
+		return false
+	}
+	time.Sleep(retryPause)
+	return true
+}
 
 func (c *clock) change(f func(*clockErrors)) {
 	c.mu.Lock()
@@ -55,6 +67,21 @@ func (c *Cluster) SkewClock(node int, skew time.Duration) {
 // tolerates 200. A node stops serving if it differs from most others by more than twice as much.
 func (c *Cluster) DriftClock(node, ppm int) {
 	c.member(node).clock.change(func(e *clockErrors) { e.drift = hlc.PPM(ppm) })
+}
+
+// StopClocks stops both clocks of a node's machine until resume, which makes them jump to the present. If suspended is true, only the wall
+// clock jumps. To imitate a paused machine, also cut the node off from all others and from its clients. Do not change its clocks meanwhile.
+func (c *Cluster) StopClocks(node int, suspended bool) (resume func()) {
+	clock, began := &c.member(node).clock, time.Now()
+	clock.change(func(e *clockErrors) { e.stopped = true })
+	return func() {
+		clock.change(func(e *clockErrors) {
+			if e.stopped = false; suspended {
+				lost := time.Since(began)
+				e.gained -= lost + e.drift.Of(lost)
+			}
+		})
+	}
 }
 
 // Advance moves the clocks of all nodes forward at the same instant, also of those that are down. Unlike time.Sleep in virtual

@@ -2,10 +2,15 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
@@ -28,9 +33,53 @@ type client struct {
 	r   *run
 	id  int
 	rng *rand.Rand
-	s   *testcluster.Session
+	s   *session
 	ctx context.Context // context of the current step
+	// commitSent is the time of the last COMMIT of transact.
+	commitSent int64
 }
+
+// session is a client's connection. It reports the errors that clocks must never cause.
+type session struct {
+	*testcluster.Session
+	r    *run
+	node int
+	// level is the isolation level of statements outside of a block.
+	level history.Level
+}
+
+// Exec is testcluster.Session.Exec.
+func (s *session) Exec(ctx context.Context, text string) ([][]string, error) {
+	rows, err := s.Session.Exec(ctx, text)
+	s.check(text, err)
+	return rows, err
+}
+
+// Tag is testcluster.Session.Tag.
+func (s *session) Tag(ctx context.Context, text string) (string, error) {
+	tag, err := s.Session.Tag(ctx, text)
+	s.check(text, err)
+	return tag, err
+}
+
+func (s *session) check(text string, err error) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.Contains(e.Detail, kv.RetryUncertain.String()) {
+		s.r.anomaly("uncertain", "at %s, %q has failed on node %d: %s", time.Since(s.r.began), text, s.node, e.Detail)
+	}
+}
+
+// useLevel gives the level of the run to statements outside of a block.
+func (cl *client) useLevel() (err error) {
+	if level := cl.r.cfg.Level; cl.s.level != level {
+		if _, err = cl.s.Exec(cl.ctx, "SET default_transaction_isolation = '"+level.String()+"'"); err == nil {
+			cl.s.level = level
+		}
+	}
+	return err
+}
+
+// twin returns a client without a session, for the same goroutine and step.
+func (cl *client) twin() *client { return &client{r: cl.r, id: cl.id, rng: cl.rng, ctx: cl.ctx} }
 
 // run does steps until ctx ends.
 func (cl *client) run(ctx context.Context, w workload) {
@@ -82,7 +131,7 @@ func (cl *client) connect(ctx context.Context) bool {
 		pause(ctx, 50*time.Millisecond)
 		return false
 	}
-	cl.s = s
+	cl.s = &session{Session: s, r: cl.r, node: node, level: history.Serializable}
 	return true
 }
 
@@ -114,6 +163,7 @@ func (cl *client) tryTransact(level history.Level, body func() error) history.Ou
 	if cl.rng.IntN(slowCommits) == 0 {
 		pause(cl.ctx, upTo(cl.rng, holdMax))
 	}
+	cl.commitSent = now()
 	_, err := cl.s.Exec(cl.ctx, "COMMIT")
 	return outcome(err)
 }

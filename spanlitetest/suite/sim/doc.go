@@ -4,14 +4,14 @@
 // # A run
 //
 //	Config{Seed} ──> nemesis   partitions, one-way cuts, crashes with loss of unsynced data,
-//	                           power cuts, clock jumps within the bound and far beyond it,
+//	                           power cuts, steps of wall clocks, drift, pauses, migrations,
 //	                           stalled disks, slow links, lease moves, splits, merges,
 //	                           replica moves, decommissions, drains, upgrades,
 //	                           placement policies, hot spots that split ranges;
 //	                           in TestIdentity: copied and earlier disks, new addresses
 //
-//	             ──> clients   of nine workloads, at one isolation level
-//	                           lists      dependency cycles (G0 to G2)
+//	             ──> clients   of ten workloads, at one isolation level
+//	                           lists      dependency cycles (G0 to G2), strict serializability
 //	                           registers  linearizability of single rows
 //	                           bank       a sum that must not change, and an index
 //	                           pairs      a joint commit is in all of its ranges or in none
@@ -21,6 +21,7 @@
 //	                           stale      follower reads: consistent, recent, repeatable
 //	                           triangles  dependency cycles with commits in the past
 //	                           late       commits in the past spare the snapshots of follower reads
+//	                           relay      real-time order of sessions on different nodes
 //
 //	                           or of three others (Config.Scans, 4 of 13 seeds)
 //	                           scans      locking reads of all strengths agree with plain reads
@@ -33,6 +34,15 @@
 // At the end, all faults stop, and each node must serve requests again. The final state is read and compared with the
 // acknowledged writes. The outcome of a commit is unknown after an error in class 08 or 57P, after 40003, and after a broken
 // connection. All other outcomes must be exact.
+//
+// # Time
+//
+// At every level, a transaction must see all that had committed when it began, and no statement may fail for an uncertain read. SERIALIZABLE
+// must be strict, and a snapshot of REPEATABLE READ must see no later commit. The intervals of the nodes are also compared directly.
+//
+// Wrong wall clocks do not make the clocks of nodes differ. Only a lasting delay does: a node lags by the time that a message needs from the
+// timekeeper. Clients can notice this only if a commit is faster. So half of the seeds have one distant node and a near quorum
+// (Config.Distance), with different delays in the two directions. The monotonic clocks drift in all runs.
 //
 // # The seed
 //
@@ -64,8 +74,9 @@
 //	skip-sync                                          a failure that no history shows
 //	early-ack                                          lost write
 //	ignore-intents                                     incompatible order
-//	ignore-uncertainty                                 not linearizable
-//	whole-lease                                        reads that go back
+//	ignore-uncertainty, whole-lease                    stale read
+//	narrow-interval, skip-wait                         stale read, G-realtime
+//	skip-snapshot-wait                                 future read
 //	ignore-term                                        lost write
 //	forget-closed, ignore-closed                       a stale read that cannot be repeated
 //	forget-replicas                                    lost redundancy

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -94,38 +95,65 @@ func (w *lists) step(cl *client) {
 
 // transact runs body in a transaction, and adds the transaction to the history.
 func (w *lists) transact(cl *client, body func(*history.ListTxn) error) {
-	txn := history.ListTxn{Client: fmt.Sprintf("client %d", cl.id), Begin: now()}
-	txn.Outcome = cl.transact(cl.r.cfg.Level, func() error { return body(&txn) })
-	txn.End = now()
+	w.transactAt(cl, cl.r.cfg.Level, body)
+}
+
+// transactAt is like transact. The level must be at least that of the run.
+func (w *lists) transactAt(cl *client, level history.Level, body func(*history.ListTxn) error) {
+	txn := history.ListTxn{Begin: now()}
+	txn.Outcome = cl.transact(level, func() error { return body(&txn) })
+	txn.Commit = cl.commitSent
+	w.record(cl, txn)
+}
+
+// record adds a transaction that has just ended to the history.
+func (w *lists) record(cl *client, txn history.ListTxn) {
+	txn.Client, txn.End = fmt.Sprintf("client %d on n%d", cl.id, cl.s.node), now()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.txns = append(w.txns, txn)
 }
 
+// exec runs a query of a transaction.
+func (*lists) exec(cl *client, txn *history.ListTxn, query string) ([][]string, error) {
+	rows, err := cl.s.Exec(cl.ctx, query)
+	txn.FirstAnswer = cmp.Or(txn.FirstAnswer, now())
+	return rows, err
+}
+
 // add appends a new number to a list.
 func (w *lists) add(cl *client, txn *history.ListTxn, key int) error {
+	return w.addBy(cl, txn, key, oneOf(cl.rng, listAppends...))
+}
+
+func (w *lists) addBy(cl *client, txn *history.ListTxn, key int, form string) error {
 	w.mu.Lock()
 	w.next++
 	n := w.next
 	w.mu.Unlock()
 	// Note the step first, because the statement may take effect even if it returns an error.
 	txn.Ops = append(txn.Ops, history.ListOp{Key: key, Append: n})
-	_, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$t", w.table, "$k", strconv.Itoa(key), "$n", strconv.Itoa(n)).Replace(oneOf(cl.rng, listAppends...)))
+	_, err := w.exec(cl, txn, strings.NewReplacer("$t", w.table, "$k", strconv.Itoa(key), "$n", strconv.Itoa(n)).Replace(form))
 	return err
 }
 
 func (w *lists) read(cl *client, txn *history.ListTxn, key int, lock string) error {
 	form := oneOf(cl.rng, listReads...)
-	rows, err := cl.s.Exec(cl.ctx, strings.NewReplacer("$t", w.table, "$k", strconv.Itoa(key), "$lock", lock).Replace(form.query))
+	err := w.readBy(cl, txn, key, strings.NewReplacer("$t", w.table, "$k", strconv.Itoa(key), "$lock", lock).Replace(form.query))
+	if err == nil && form.after != "" {
+		_, err = cl.s.Exec(cl.ctx, form.after)
+	}
+	return err
+}
+
+func (w *lists) readBy(cl *client, txn *history.ListTxn, key int, query string) error {
+	rows, err := w.exec(cl, txn, query)
 	if err != nil {
 		return err
 	}
 	op := history.ListOp{Key: key}
 	op.Read, err = parseList(rows)
 	txn.Ops = append(txn.Ops, op)
-	if err == nil && form.after != "" {
-		_, err = cl.s.Exec(cl.ctx, form.after)
-	}
 	return err
 }
 

@@ -21,32 +21,37 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
-// mutants has the faults under which each mutation is detected soonest.
-var mutants = map[invariant.Mutation]struct {
-	level  history.Level
-	faults []Fault
-}{
-	invariant.SkipRefresh:        {history.Serializable, []Fault{MoveLease, Split}},
-	invariant.SkipTimestampCache: {history.Serializable, []Fault{Split}},
-	invariant.TrustLocks:         {history.Serializable, []Fault{Split}},
-	invariant.ForgetReads:        {history.Serializable, []Fault{MoveLease}},
-	invariant.EternalLease:       {history.Serializable, []Fault{Isolate, OneWay}},
-	invariant.WholeLease:         {history.Serializable, []Fault{JumpClock, Isolate}},
-	invariant.IgnoreTerm:         {history.Serializable, []Fault{Isolate, MoveLease, MoveLease, MoveLease}},
-	invariant.IgnoreUncertainty:  {history.Serializable, []Fault{JumpClock, SlowLink}},
-	invariant.ForgetLocks:        {history.ReadCommitted, []Fault{MoveLease}},
-	invariant.SkipSync:           {history.Serializable, []Fault{CrashAll}},
-	invariant.EarlyAck:           {history.Serializable, []Fault{Crash, Isolate}},
-	invariant.IgnoreIntents:      {history.Serializable, []Fault{Split, SlowLink}},
-	invariant.TrustReceipts:      {history.ReadCommitted, []Fault{StallAndCrash}},
-	invariant.ForgetClosed:       {history.ReadCommitted, []Fault{Split}},
-	invariant.IgnoreClosed:       {history.ReadCommitted, []Fault{Isolate, Split}},
-	invariant.StaleRows:          {history.Serializable, []Fault{Split}},
-	invariant.StaleGaps:          {history.Serializable, []Fault{Split}},
-	invariant.PassCommits:        {history.Serializable, []Fault{SlowLink}},
-	invariant.IgnoreUndecided:    {history.ReadCommitted, []Fault{SlowLink}},
-	invariant.ForgetReplicas:     {history.Serializable, []Fault{Decommission}},
-	invariant.TrustStores:        {history.Serializable, []Fault{RollBack}},
+// mutants has the runs in which each mutation is detected soonest.
+var mutants = map[invariant.Mutation]Config{
+	invariant.SkipRefresh:        {Level: history.Serializable, Faults: []Fault{MoveLease, Split}},
+	invariant.SkipTimestampCache: {Level: history.Serializable, Faults: []Fault{Split}},
+	invariant.TrustLocks:         {Level: history.Serializable, Faults: []Fault{Split}},
+	invariant.ForgetReads:        {Level: history.Serializable, Faults: []Fault{MoveLease}},
+	invariant.EternalLease:       {Level: history.Serializable, Faults: []Fault{Isolate, OneWay}},
+	invariant.IgnoreTerm:         {Level: history.Serializable, Faults: []Fault{Isolate, MoveLease, MoveLease, MoveLease}},
+	invariant.ForgetLocks:        {Level: history.ReadCommitted, Faults: []Fault{MoveLease}},
+	invariant.SkipSync:           {Level: history.Serializable, Faults: []Fault{CrashAll}},
+	invariant.EarlyAck:           {Level: history.Serializable, Faults: []Fault{Crash, Isolate}},
+	invariant.IgnoreIntents:      {Level: history.Serializable, Faults: []Fault{Split, SlowLink}, NoFastPaths: true},
+	invariant.TrustReceipts:      {Level: history.ReadCommitted, Faults: []Fault{StallAndCrash}, Pairs: true},
+	invariant.ForgetClosed:       {Level: history.ReadCommitted, Faults: []Fault{Split}},
+	invariant.IgnoreClosed:       {Level: history.ReadCommitted, Faults: []Fault{Isolate, Split}},
+	invariant.StaleRows:          {Level: history.Serializable, Faults: []Fault{Split}},
+	invariant.StaleGaps:          {Level: history.Serializable, Faults: []Fault{Split}, Scans: true},
+	invariant.PassCommits:        {Level: history.Serializable, Faults: []Fault{SlowLink}},
+	invariant.IgnoreUndecided:    {Level: history.ReadCommitted, Faults: []Fault{SlowLink}},
+	invariant.ForgetReplicas:     {Level: history.Serializable, Faults: []Fault{Decommission}},
+	invariant.TrustStores:        {Level: history.Serializable, Faults: []Fault{RollBack}},
+	invariant.WholeLease:         distant(history.ReadCommitted, Migrate),
+	invariant.IgnoreUncertainty:  distant(history.ReadCommitted, Drift),
+	invariant.NarrowInterval:     distant(history.Serializable, Drift),
+	invariant.SkipWait:           distant(history.Serializable, Drift),
+	invariant.SkipSnapshotWait:   distant(history.RepeatableRead, Drift, MoveLease),
+}
+
+// distant returns a run in which the clock of one region lags by much more than a commit takes in the others.
+func distant(level history.Level, faults ...Fault) Config {
+	return Config{Level: level, Faults: faults, Relay: true, Regions: 3, Distance: distanceMax}
 }
 
 // mutationSeeds is the number of runs in which a mutation must be detected.
@@ -54,13 +59,16 @@ const mutationSeeds = 20
 
 // mutate disables a protection until the test ends, and returns the run with a seed.
 func mutate(t *testing.T, m invariant.Mutation) func(seed uint64) *Result {
-	how, ok := mutants[m]
+	cfg, ok := mutants[m]
 	require.True(t, ok, "no faults are listed for this mutation")
 	invariant.Mutate(m)
 	t.Cleanup(func() { invariant.Mutate("") })
 	return func(seed uint64) *Result {
-		return Run(t, Config{Seed: seed, Level: how.level, Faults: how.faults, Duration: burst, Clients: 5, Scans: m == invariant.StaleGaps,
-			NoFastPaths: m == invariant.IgnoreIntents, Pairs: m == invariant.TrustReceipts})
+		cfg.Seed, cfg.Duration, cfg.Clients = seed, burst, 5
+		r := Run(t, observed(t, cfg))
+		// Clients must notice a wrong clock.
+		r.Anomalies = slices.DeleteFunc(r.Anomalies, func(a history.Anomaly) bool { return a.Name == wrongInterval })
+		return r
 	}
 }
 

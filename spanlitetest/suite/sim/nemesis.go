@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"strconv"
 	"strings"
@@ -39,10 +38,6 @@ const (
 	CrashAll Fault = "crash all"
 	// StopNode stops a node gracefully and restarts it.
 	StopNode Fault = "stop"
-	// JumpClock sets a node's clock to another offset within the permitted range.
-	JumpClock Fault = "clock"
-	// WrongClock sets a node's clock wrong by up to ten hours, and corrects it later.
-	WrongClock Fault = "wrong clock"
 	// StallDisk blocks the writes to a node's disk for some time.
 	StallDisk Fault = "stall"
 	// StallAndCrash crashes the busiest leaseholder just after its disk has stalled. It has then sent only some of its entries.
@@ -73,18 +68,19 @@ const (
 
 // AllFaults has the faults for a burst, except Upgrade. Frequent ones appear several times.
 var AllFaults = []Fault{
-	Isolate, OneWay, Bridge, Crash, Crash, CrashAll, StopNode, JumpClock, JumpClock, WrongClock, StallDisk, SlowLink, ResetConns,
+	Isolate, OneWay, Bridge, Crash, Crash, CrashAll, StopNode, JumpClock, JumpClock, WrongClock, Drift, Pause, Migrate, StallDisk, SlowLink, ResetConns,
 	MoveLease, MoveLease, MoveLease, Split, Split, Merge, MoveReplica, Decommission, Decommission, Drain, Placement, Placement, Hotspot,
 }
 
 // nemesis causes the faults. Its schedule depends only on the seed. The effect of its administrative calls depends on the state
 // of the cluster.
 type nemesis struct {
-	r        *run
-	rng      *rand.Rand
-	counts   map[Fault]int
-	logging  sync.Mutex
-	schedule []string // guarded by logging
+	r         *run
+	rng       *rand.Rand
+	counts    map[Fault]int
+	distances map[int]distance // by node
+	logging   sync.Mutex
+	schedule  []string // guarded by logging
 
 	mu             sync.Mutex
 	work           sync.WaitGroup // waits for restarts and calls
@@ -94,7 +90,7 @@ type nemesis struct {
 
 func newNemesis(r *run) *nemesis {
 	return &nemesis{
-		r: r, rng: rand.New(rand.NewPCG(r.cfg.Seed, 0xfa17)), counts: make(map[Fault]int),
+		r: r, rng: rand.New(rand.NewPCG(r.cfg.Seed, 0xfa17)), counts: make(map[Fault]int), distances: make(map[int]distance),
 		pending: make(map[int]bool), decommissioned: make(map[int]uint32),
 	}
 }
@@ -144,7 +140,7 @@ func (n *nemesis) isolate(ctx context.Context, node int, hold time.Duration) {
 	n.log("isolate %s for %s", cluster.HostName(node), hold)
 	n.r.c.Net.Partition([]string{cluster.HostName(node)}, n.others(node))
 	pause(ctx, hold)
-	n.r.c.Net.Heal()
+	n.heal()
 }
 
 func (n *nemesis) crash(node int, down time.Duration) {
@@ -196,21 +192,8 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		}
 	case StopNode:
 		n.stop(node, upTo(n.rng, 2*time.Second))
-	case JumpClock:
-		// The clocks of two nodes can then differ by up to maxOffset. A node whose clock differs that much from most others
-		// refuses requests.
-		offset := time.Duration(n.rng.Int64N(int64(maxOffset)+1)) - maxOffset/2
-		n.log("clock of %s to %s", name, offset)
-		c.SkewClock(node, offset)
-	case WrongClock:
-		offset := time.Duration(float64(10*time.Hour) * math.Pow(10, -5*n.rng.Float64()))
-		if n.rng.IntN(2) == 0 {
-			offset = -offset
-		}
-		n.log("clock of %s wrong by %s for %s", name, offset, hold)
-		c.SkewClock(node, offset)
-		pause(ctx, hold)
-		c.SkewClock(node, 0)
+	case JumpClock, WrongClock, Drift, Pause, Migrate:
+		n.disturbClock(ctx, f, node, hold)
 	case StallDisk:
 		n.log("stall the disk of %s for %s", name, hold)
 		c.Stall(node)
@@ -273,7 +256,7 @@ func (n *nemesis) disturbLink(ctx context.Context, f Fault, from, to string, hol
 		return
 	}
 	pause(ctx, hold)
-	net.Heal()
+	n.heal()
 }
 
 func (n *nemesis) drain(ctx context.Context, node int) {
@@ -523,7 +506,7 @@ func (n *nemesis) rowKey(ctx context.Context, node int, table string, row int) (
 
 // calm ends all faults and waits until each node serves requests.
 func (n *nemesis) calm(t *testing.T) {
-	n.r.c.Net.Heal()
+	n.heal()
 	n.work.Wait()
 	for node := range n.r.cfg.Nodes {
 		node++

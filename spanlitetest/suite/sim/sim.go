@@ -39,6 +39,8 @@ type Config struct {
 	Scans bool
 	// Pairs runs only the workloads bank and pairs, whose commits span ranges.
 	Pairs bool
+	// Relay runs only the workloads relay, registers and stale, which depend most on clocks.
+	Relay bool
 	// NoFastPaths turns spanlite.fast_paths off. All commits in several ranges then have intents.
 	NoFastPaths bool
 	// Level is the isolation level of the transactions.
@@ -47,6 +49,8 @@ type Config struct {
 	Faults []Fault
 	// Regions is the number of regions in which the nodes are. With 0, they have no localities.
 	Regions int
+	// Distance delays all messages of other nodes to the last one, so that its clock lags. The way back takes at most as long.
+	Distance time.Duration
 	// Previous starts all nodes as the previous release, so that Upgrade has an effect.
 	Previous bool
 	// Node changes the configuration of a node.
@@ -54,9 +58,6 @@ type Config struct {
 	// Log receives the logs of the nodes, and Trace all traffic in the network. They may be nil, and do not change the course.
 	Log, Trace io.Writer
 }
-
-// maxOffset is the maximum clock offset in the nodes' configuration. JumpClock respects it.
-const maxOffset = 250 * time.Millisecond
 
 // Result has the observations of a run.
 type Result struct {
@@ -119,12 +120,15 @@ func Run(t *testing.T, cfg Config) *Result {
 	if cfg.Faults == nil {
 		cfg.Faults = AllFaults
 	}
-	r := &run{cfg: cfg, workloads: []workload{newLists("lists", listKeys), new(registers), new(bank), new(groups), new(marks), new(tickets), new(stale), newTriangles(), new(late)}}
+	r := &run{cfg: cfg, workloads: []workload{newLists("lists", listKeys), new(registers), new(bank), new(groups), new(marks), new(tickets), new(stale), newTriangles(), new(late), newRelay()}}
 	if cfg.Scans {
 		r.workloads = []workload{new(scans), new(queue), new(search)}
 	}
 	if cfg.Pairs {
 		r.workloads = []workload{new(bank), new(pairs)}
+	}
+	if cfg.Relay {
+		r.workloads = []workload{newRelay(), new(registers), new(stale)}
 	}
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)
 	testcluster.SimulateSeed(t, cfg.Seed, &r.progress, r.simulate)
@@ -142,8 +146,9 @@ type run struct {
 	workloads []workload
 	events    eventCounts
 	releases  releases
-	progress  atomic.Bool // set while virtual time passes, until the clients end
-	began     time.Time   // start of the first burst
+	progress  atomic.Bool  // set while virtual time passes, until the clients end
+	frozen    atomic.Int64 // the node whose clocks stand still, or 0
+	began     time.Time    // start of the first burst
 
 	mu         sync.Mutex
 	result     Result
@@ -217,7 +222,8 @@ func (r *run) simulate(t *testing.T) {
 			clients.Go(func() { cl.run(until, w) })
 		}
 	}
-	clients.Go(func() { r.watchClocks(until) })
+	clients.Go(func() { r.watchIntervals(until) })
+	nem.prepareClocks(until)
 	nem.run(until)
 	nem.calm(t)
 	clients.Wait()
@@ -252,26 +258,6 @@ const (
 	watchEvery      = 5 * time.Millisecond
 	watchEveryQuiet = time.Second
 )
-
-// watchClocks checks whether a node issues timestamps that are ahead of all clocks. After a commit on such a node, a transaction
-// on a node whose clock is behind could miss the commit.
-func (r *run) watchClocks(ctx context.Context) {
-	for ctx.Err() == nil {
-		r.progress.Store(true)
-		for _, node := range r.c.Running() {
-			n := r.c.Node(node)
-			if n == nil {
-				continue
-			}
-			// JumpClock keeps each clock within half of the maximum offset from the real time.
-			if ahead := time.Duration(n.Clock().Peek().Micros()-time.Now().UnixMicro()) * time.Microsecond; ahead > maxOffset/2+time.Millisecond {
-				r.fail("node %d issues timestamps %s ahead", node, ahead)
-				return
-			}
-		}
-		r.pace(ctx, watchEvery, watchEveryQuiet)
-	}
-}
 
 // final lets each workload read its final state. The workloads use the nodes in turn.
 func (r *run) final(t *testing.T) {

@@ -56,6 +56,9 @@ func randomConfig(seed uint64) Config {
 	if seed%7 > 2 {
 		cfg.Regions = 3
 	}
+	if seed%19%2 == 1 {
+		cfg.Distance = time.Duration(seed%19) * 4 * time.Millisecond
+	}
 	if seed%13 >= 9 {
 		cfg.Scans, cfg.Clients = true, scanClients
 	}
@@ -140,6 +143,16 @@ func TestTornCommits(t *testing.T) {
 		check(t, Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, Pairs: true, Clients: 5, Faults: []Fault{
 			StallAndCrash, StallAndCrash, StallAndCrash, StallAndCrash, StallDisk, CrashAll, Split, Merge,
 		}})
+	})
+}
+
+// TestClocks checks the order in real time with a distant node, under the faults that disturb the cluster's time.
+func TestClocks(t *testing.T) {
+	soak.Rounds(t, 0, func(t *testing.T, seed uint64) {
+		cfg := randomConfig(seed)
+		cfg.Relay, cfg.Clients, cfg.Distance = true, 3, time.Duration(1+seed%19)*5*time.Millisecond
+		cfg.Faults = []Fault{JumpClock, JumpClock, JumpClock, WrongClock, WrongClock, Drift, Pause, Migrate, Isolate, OneWay, Bridge, SlowLink, Crash, CrashAll, MoveLease}
+		check(t, cfg)
 	})
 }
 

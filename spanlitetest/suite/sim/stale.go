@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 const (
 	// staleBound is the staleness that the readers permit.
 	staleBound = 2500 * time.Millisecond
+	// staleMargin covers the lag of a distant node, and a time that runs slowly. AS OF SYSTEM TIME does not allow for these.
+	staleMargin = 500 * time.Millisecond
 	// The ids of the entries are spread over staleSlots parts of the table.
 	staleSlots, staleSlotIDs = 8, 1_000_000
 	// staleRereads is the maximum number of snapshots that are read again at the end.
@@ -55,7 +58,7 @@ func (w *stale) setup(s *testcluster.Session) error {
 }
 
 func (w *stale) step(cl *client) {
-	if w.reread(cl.ctx, cl.s, w.takeOldReads()) != nil {
+	if w.reread(cl.ctx, cl.s.Session, w.takeOldReads()) != nil {
 		return
 	}
 	// A client has one role, because a session that has just written reads from the leaseholders.
@@ -91,11 +94,14 @@ func (w *stale) write(cl *client) {
 var staleBegins = []string{
 	"",
 	"BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY",
-	fmt.Sprintf("BEGIN AS OF SYSTEM TIME '-%dms'", (staleBound - maxOffset).Milliseconds()),
+	fmt.Sprintf("BEGIN AS OF SYSTEM TIME '-%dms'", (staleBound - staleMargin).Milliseconds()),
 }
 
 func (w *stale) read(cl *client) {
 	began, begin := time.Now(), staleBegins[cl.rng.IntN(len(staleBegins))]
+	if strings.Contains(begin, "AS OF") && !cl.r.synchronized(cl.s.node) {
+		began = cl.r.began // the interval counts from the node's clock, which may be far behind
+	}
 	if _, err := cl.s.Exec(cl.ctx, fmt.Sprintf("SET spanlite.max_staleness = %d", staleBound.Milliseconds())); err != nil {
 		return
 	}
@@ -108,7 +114,7 @@ func (w *stale) read(cl *client) {
 	if err != nil {
 		return
 	}
-	w.verify(cl, began, rows)
+	w.verify(cl, began, begin, rows)
 	if begin == "" {
 		return
 	}
@@ -120,7 +126,7 @@ func (w *stale) read(cl *client) {
 }
 
 // verify checks the result of staleQuery.
-func (w *stale) verify(cl *client, began time.Time, rows [][]string) {
+func (w *stale) verify(cl *client, began time.Time, begin string, rows [][]string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	entries := make(map[string]int)
@@ -132,8 +138,8 @@ func (w *stale) verify(cl *client, began time.Time, rows [][]string) {
 	}
 	for writer, times := range w.acked {
 		if old, _ := slices.BinarySearchFunc(times, began.Add(-staleBound), time.Time.Compare); entries[writer] < 2*old {
-			w.failLocked("stale-bound", "client %d read %d entries of client %s, which had committed %d more than %s before",
-				cl.id, entries[writer], writer, 2*old, staleBound)
+			w.failLocked("stale-bound", "at %s, after %q on node %d, client %d read %d entries of client %s, which had committed %d more than %s before",
+				began.Sub(cl.r.began), begin, cl.s.node, cl.id, entries[writer], writer, 2*old, staleBound)
 		}
 	}
 }

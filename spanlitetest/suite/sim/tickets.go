@@ -43,7 +43,7 @@ func (w *tickets) setup(s *testcluster.Session) error {
 }
 
 func (w *tickets) step(cl *client) {
-	if _, err := cl.s.Exec(cl.ctx, "SET default_transaction_isolation = '"+cl.r.cfg.Level.String()+"'"); err != nil {
+	if cl.useLevel() != nil {
 		return
 	}
 	w.mu.Lock()

@@ -59,7 +59,7 @@ func (w triangles) step(cl *client) {
 		}
 	case 2:
 		w.transact(cl, func(txn *history.ListTxn) error {
-			if _, err := cl.s.Exec(cl.ctx, "SELECT FROM triangles WHERE k = -1"); err != nil {
+			if _, err := w.exec(cl, txn, "SELECT FROM triangles WHERE k = -1"); err != nil {
 				return err
 			}
 			at(4)

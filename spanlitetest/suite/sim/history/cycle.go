@@ -13,9 +13,10 @@ const (
 	ww edgeKind = iota
 	wr
 	rw
+	rt
 )
 
-func (k edgeKind) String() string { return [...]string{"ww", "wr", "rw"}[k] }
+func (k edgeKind) String() string { return [...]string{"ww", "wr", "rw", "rt"}[k] }
 
 // edge leads from a transaction to another one that depends on it. Each transaction has a list of its edges.
 type edge struct {
@@ -24,7 +25,7 @@ type edge struct {
 	key  int
 }
 
-// cycles looks for the kinds of cycles that the isolation level forbids, in the order G0, G1c, G-single, G2. It reports a
+// cycles looks for the kinds of cycles that the isolation level forbids, in the order G0, G1c, G-single, G2, G-realtime. It reports a
 // shortest cycle of the first kind that it finds.
 func (c *listCheck) cycles() {
 	if found := c.shortest(func(k edgeKind) bool { return k == ww }, 0); found != nil {
@@ -47,6 +48,11 @@ func (c *listCheck) cycles() {
 	}
 	if found := c.shortest(func(edgeKind) bool { return true }, len(c.txns)); found != nil {
 		c.report("G2", found)
+		return
+	}
+	c.orderInRealTime()
+	if found := c.shortest(func(edgeKind) bool { return true }, len(c.txns)); found != nil {
+		c.report("G-realtime", found)
 	}
 }
 
@@ -189,7 +195,11 @@ func (c *listCheck) components(allowed func(edgeKind) bool) []int {
 func (c *listCheck) report(name string, path []step) {
 	var b strings.Builder
 	for _, s := range path {
-		fmt.Fprintf(&b, "\n  %s\n    -%s on list %d->", &c.txns[s.from], s.kind, s.key)
+		fmt.Fprintf(&b, "\n  %s\n    -%s", &c.txns[s.from], s.kind)
+		if s.kind != rt {
+			fmt.Fprintf(&b, " on list %d", s.key)
+		}
+		b.WriteString("->")
 	}
 	fmt.Fprintf(&b, "\n  the first")
 	c.fail(name, "a cycle of %d transactions at %s:%s", len(path), c.level, b.String())

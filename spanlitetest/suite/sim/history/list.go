@@ -40,9 +40,12 @@ type ListTxn struct {
 	// Client is the name of the client, for messages.
 	Client string
 	// Begin is a time before the first step, and End a time after the outcome was known. All times come from one clock.
+	// Requests take time, so a transaction precedes another one that begins exactly at its End.
 	Begin, End int64
-	Outcome    Outcome
-	Ops        []ListOp
+	// FirstAnswer is a time after the first query, and Commit a time before the request to commit.
+	FirstAnswer, Commit int64
+	Outcome             Outcome
+	Ops                 []ListOp
 }
 
 // String describes the transaction.
@@ -241,7 +244,7 @@ func (c *listCheck) checkReads() {
 	}
 }
 
-// dependencies determines the edges.
+// dependencies determines the edges, and checks the times of the reads.
 func (c *listCheck) dependencies() {
 	c.edges = make([][]edge, len(c.txns))
 	add := func(from, to int, kind edgeKind, key int) {
@@ -268,6 +271,7 @@ func (c *listCheck) dependencies() {
 			for n > 0 && own[o.Read[n-1]] {
 				n--
 			}
+			c.checkTimes(&c.txns[i], o.Key, n)
 			if n > 0 {
 				add(c.writers[o.Read[n-1]].txn, i, wr, o.Key)
 			}

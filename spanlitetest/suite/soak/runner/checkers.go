@@ -29,6 +29,7 @@ var checkers = []checker{
 	{"sim-scans", seededDir, "TestScans", 2},
 	{"sim-disks", seededDir, "TestStalledDisks", 2},
 	{"sim-torn", seededDir, "TestTornCommits", 1},
+	{"sim-clocks", seededDir, "TestClocks", 3},
 	{"sim-identity", seededDir, "TestIdentity", 3},
 	{"interleavings", suite + "sim/interleave", "TestPrograms", 10},
 
