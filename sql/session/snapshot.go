@@ -29,6 +29,9 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
 	age := min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax))
 	if age > 0 {
+		if !clock.Alone() {
+			age -= age / 9 // the bound is in real time, and the cluster's time may run more slowly by a little over a tenth
+		}
 		age -= clock.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
 	}
 	if age <= 0 || !clock.Synchronized() {
