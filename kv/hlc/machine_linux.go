@@ -1,21 +1,22 @@
 package hlc
 
 import (
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
+	"unsafe"
 )
 
-// unadjusted reads the monotonic clock that NTP does not change. It returns its argument if the system lacks this clock.
+// unadjusted reads CLOCK_MONOTONIC_RAW. It returns its argument if the system lacks this clock.
 func unadjusted(adjusted time.Duration) time.Duration {
-	var ts unix.Timespec
-	if unix.ClockGettime(unix.CLOCK_MONOTONIC_RAW, &ts) != nil {
+	const clockMonotonicRaw = 4
+	var ts syscall.Timespec
+	if _, _, errno := syscall.RawSyscall(syscall.SYS_CLOCK_GETTIME, clockMonotonicRaw, uintptr(unsafe.Pointer(&ts)), 0); errno != 0 {
 		return adjusted
 	}
 	return time.Duration(ts.Nano())
 }
 
 func nap(d time.Duration) bool {
-	err := unix.Nanosleep(new(unix.NsecToTimespec(int64(d))), nil)
-	return err == nil || err == unix.EINTR
+	err := syscall.Nanosleep(new(syscall.NsecToTimespec(int64(d))), nil)
+	return err == nil || err == syscall.EINTR
 }
