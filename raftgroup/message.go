@@ -131,8 +131,8 @@ func (g *Group) send(m *raftpb.Message) {
 		g.startSnapshot(to, m)
 		return
 	}
-	if m.Type == raftpb.MsgHeartbeat && g.h.liveness != nil && !g.h.liveness.Hears(to.Store) {
-		// This leader may be able to send but not to receive. Its heartbeats would then keep the followers from replacing it.
+	if m.Type == raftpb.MsgHeartbeat && g.h.liveness != nil && (!g.h.liveness.Hears(to.Store) || g.h.cfg.Clock.Impaired()) {
+		// This leader can send, but it cannot receive or get a lease. Its heartbeats would keep the followers from replacing it.
 		return
 	}
 	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m, mayWait: g.mayWait(m)}
