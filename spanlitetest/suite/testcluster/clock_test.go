@@ -29,7 +29,11 @@ func separate(c *cluster.Cluster, delay func(from, to int) time.Duration) {
 	}
 	time.Sleep(time.Second)
 	for _, node := range c.Running() {
-		c.Node(node).Clock().Adjust((*hlc.Interval).Forget)
+		c.Node(node).Clock().Adjust(func(i *hlc.Interval) {
+			if i.At >= i.KeepsUntil { // the timekeeper would take a wide interval from a heartbeat in flight
+				i.Forget()
+			}
+		})
 	}
 	time.Sleep(6 * time.Second)
 }
@@ -262,6 +266,7 @@ func TestOtherNodeDelaysNoSnapshot(t *testing.T) {
 			}
 		}
 		check()
+		moveLease(t, c, 1, 1) // a slow timekeeper widens all intervals
 		separate(c, func(from, to int) time.Duration { return time.Duration(max(from, to)/3) * 100 * time.Millisecond })
 		check()
 		c.Heal()
