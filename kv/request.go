@@ -177,7 +177,7 @@ var requests = [opKindEnd]request{
 	OpRecoverTxn:    {"RecoverTxn", Writes, idempotent, LatchWriteRecord, DivideKey, Unordered},
 	OpResolveIntent: {"ResolveIntent", Writes, idempotent, LatchWrite, DivideResumable, ResolvesRows},
 	OpUnlock:        {"Unlock", Unreplicated, idempotent, LatchRead, DivideSpan, Unordered},
-	OpGC:            {"GC", Writes, idempotent, LatchOnDemand, DivideSpan, Unordered},
+	OpGC:            {"GC", Writes, idempotent, LatchCollect, DivideSpan, Unordered},
 	OpQueryOutcome:  {"QueryOutcome", Unreplicated, idempotent, LatchWriteRecord, DivideOutcome, Unordered},
 	OpCommitted:     {"Committed", Unreplicated, idempotent, LatchReadKey, DivideSpan, Unordered},
 	OpClear:         {"Clear", Writes, once, LatchWrite, DivideSpan, Unordered},
@@ -225,6 +225,7 @@ const (
 	LatchOwnRecord                       // a write latch on the record of the batch's transaction
 	LatchReadRecord                      // a read latch on the record of PushTxn
 	LatchWriteRecord                     // a write latch on the record of PushTxn
+	LatchCollect                         // like LatchOnDemand, and one operation of this kind runs at a time
 	LatchOnDemand                        // none at first; the evaluation asks for those that it needs
 )
 

@@ -150,6 +150,10 @@ var everything = keys.Span{Start: keys.Key{}, End: keys.Key{0xff, 0xff}}
 // all of it. So these wait for each other, while backfills with overlapping spans do not.
 var backfills = keys.Span{Start: keys.Key{0x03}, End: keys.Key{0x04}}
 
+// collections is a latch outside of the global key space. Each kv.OpGC holds it, so that neither another one nor a split counts the
+// versions that it is removing.
+var collections = keys.Span{Start: keys.Key{0x01}}
+
 // declare sets the latches of the batch. If the batch has writes, it copies the keys, because the latches of a command with an
 // unknown outcome remain after the caller has reused its memory.
 func (req *Request) declare(write bool) {
@@ -200,6 +204,8 @@ func (req *Request) declare(write bool) {
 				continue
 			}
 			l = latch.Latch{Span: keys.Span{Start: req.recordKey(o.PushTxn.ID)}, Write: how == kv.LatchWriteRecord}
+		case kv.LatchCollect:
+			l = latch.Latch{Span: collections, Write: true}
 		case kv.LatchOnDemand:
 			continue
 		default:

@@ -916,6 +916,28 @@ func TestGarbageCollection(t *testing.T) {
 	require.True(t, ok)
 }
 
+// TestConcurrentCollections checks that each removed version leaves the statistics once.
+func TestConcurrentCollections(t *testing.T) {
+	c := newNodeWithoutHistory(t)
+	n := c.nodes[0]
+	_, d := c.leaderOf(tkey(1))
+	for range 30 {
+		for i := range 20 {
+			require.NoError(t, n.put(i%10, "v"))
+		}
+		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: tkey(5), EndKey: tkey(10)}}}
+		require.NoError(t, n.sender.Send(t.Context(), &b))
+		errs := make([]error, 4)
+		var wg sync.WaitGroup
+		for i := range errs {
+			wg.Go(func() { _, _, errs[i] = n.store.AdminGC(t.Context(), d.RangeID) })
+		}
+		wg.Wait()
+		require.NoError(t, errors.Join(errs...))
+		require.EqualValues(t, 5, n.store.Replica(d.RangeID).Stats().Versions)
+	}
+}
+
 // TestEmptiedRangeIsMerged checks that a range is merged away after all its keys were deleted and their history has expired. A
 // range that never had keys must stay.
 func TestEmptiedRangeIsMerged(t *testing.T) {
