@@ -27,7 +27,7 @@
 //	Registry.Run          refreshes the records of the nodes
 //	Roster.Run            greets silent nodes, and ends this node if one refuses it
 //	Keeper.KeepBound      raises the stored bound of the clock
-//	Keeper.Watch          compares the clock with those of other nodes
+//	Synchronizer.Run      maintains the interval of the cluster's time (kv/timesync)
 //	watchForRecovery      ends the node if the others were recovered without it
 //	keepBallast           creates the ballast file
 //	retention.Keeper.Run  limits the history of a node in memory

@@ -92,6 +92,8 @@ func (o *onset) observe(ranges int) doctor.Condition {
 type Diagnosis struct {
 	// Findings has the worst one first.
 	Findings []doctor.Finding `json:"findings"`
+	// Clocks has the nodes that know the cluster's time.
+	Clocks map[keys.NodeID]doctor.Clock `json:"clocks"`
 	// SQLAddr is the address for clients of the node that has answered.
 	SQLAddr string `json:"sql_addr"`
 }
@@ -121,7 +123,13 @@ func (d *diagnosis) registerCalls() {
 		facts := d.facts(ctx, 0)
 		wg.Wait()
 		facts.Damage, facts.Strangers = damage, append(own, others...)
-		return Diagnosis{Findings: doctor.Examine(facts), SQLAddr: d.proc.sockets.sqlAddr()}, nil
+		clocks := map[keys.NodeID]doctor.Clock{}
+		for _, n := range facts.Nodes {
+			if n.Clock != nil && n.Clock.Synchronized {
+				clocks[n.ID] = *n.Clock
+			}
+		}
+		return Diagnosis{Findings: doctor.Examine(facts), Clocks: clocks, SQLAddr: d.proc.sockets.sqlAddr()}, nil
 	})
 	handle(calls, callStrangers, func(ctx context.Context, _ none) ([]doctor.Stranger, error) { return d.cluster.strangers(ctx), nil })
 }

@@ -125,7 +125,7 @@ func (m *committer) run(ctx context.Context) error {
 // SERIALIZABLE transaction verifies its reads up to this timestamp.
 func (m *committer) reachFloor() {
 	t := m.txn
-	t.meta.WriteTS = max(t.meta.WriteTS, hlc.Timestamp(t.floor.Load()))
+	t.meta.WriteTS = max(t.meta.WriteTS, t.floor.Load())
 }
 
 // staging says how far the parallel commits of an epoch have come.

@@ -57,7 +57,7 @@ type DB struct {
 	numbering numbering
 	metrics   Metrics
 	// heldSnapshot is the result of HeldSnapshot.
-	heldSnapshot atomic.Uint64
+	heldSnapshot hlc.Maximum
 }
 
 // Metrics has counters. They can be read at any time.

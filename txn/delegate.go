@@ -92,7 +92,7 @@ func (d *Delegation) Export(t *Txn, node keys.NodeID, role Role) {
 	}
 	*d = Delegation{
 		role: role, meta: t.meta, binding: t.snapshot.binding, certainty: t.snapshot.certainty, observed: t.snapshot.observed.Get(node),
-		floor: hlc.Timestamp(t.floor.Load()), number: t.entry.number, undoable: len(t.savepoints) > 0,
+		floor: t.floor.Load(), number: t.entry.number, undoable: len(t.savepoints) > 0,
 	}
 	if n := t.buf.len(); n > 0 {
 		d.writes = slices.AppendSeq(make([]bufferedWrite, 0, n), t.buf.all)
@@ -111,7 +111,7 @@ func (d *Delegation) Begin(db *DB, opts Options, refuse func() error) *Txn {
 	t.entry = registryEntry{delegate: true, number: d.number}
 	t.snapshot.binding, t.snapshot.certainty = d.binding, d.certainty
 	t.snapshot.observed.Reset(cmp.Or(d.observed, db.Now()))
-	t.floor.Store(uint64(d.floor))
+	t.floor.Store(d.floor)
 	t.reads.assign(&d.reads)
 	for _, w := range d.writes {
 		t.buf.adopt(w, nil)
@@ -129,7 +129,7 @@ func (d *Delegation) Begin(db *DB, opts Options, refuse func() error) *Txn {
 func (d *Delegation) Finish(t *Txn) {
 	*d = Delegation{
 		role: t.opts.delegate.role, meta: t.meta, binding: t.snapshot.binding, certainty: t.snapshot.certainty, observed: t.snapshot.observed.Own(),
-		floor: hlc.Timestamp(t.floor.Load()), written: t.writes, locks: t.locks.keys,
+		floor: t.floor.Load(), written: t.writes, locks: t.locks.keys,
 	}
 	if t.meta.Isolation != kv.ReadCommitted { // at this level, the snapshot ends with the statement, or is settled
 		d.reads = t.reads

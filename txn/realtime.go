@@ -52,9 +52,7 @@ func (t *Txn) hold(ctx context.Context) error {
 		db.cfg.Others.Announce(ctx)
 	}
 	err := t.awaitClocks(ctx, math.MaxInt64)
-	for old := db.heldSnapshot.Load(); old < uint64(t.meta.ReadTS) && !db.heldSnapshot.CompareAndSwap(old, uint64(t.meta.ReadTS)); {
-		old = db.heldSnapshot.Load()
-	}
+	db.heldSnapshot.Raise(t.meta.ReadTS)
 	return err
 }
 
@@ -69,7 +67,7 @@ func (t *Txn) awaitClocks(ctx context.Context, waitMax time.Duration) error {
 }
 
 // HeldSnapshot returns the timestamp of this node's latest snapshot of REPEATABLE READ.
-func (db *DB) HeldSnapshot() hlc.Timestamp { return hlc.Timestamp(db.heldSnapshot.Load()) }
+func (db *DB) HeldSnapshot() hlc.Timestamp { return db.heldSnapshot.Load() }
 
 // approachesMax limits the timestamps that approachPresent tries. Each attempt finds one change, but not necessarily the first.
 const approachesMax = 3

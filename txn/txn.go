@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -97,7 +96,7 @@ type Txn struct {
 	writes     int // number of writes, without amendments
 	trace      *kv.Trace
 	deadline   hlc.Timestamp // last permitted commit timestamp; zero means none
-	floor      atomic.Uint64 // first permitted commit timestamp (CommitNotBefore)
+	floor      hlc.Maximum   // first permitted commit timestamp (CommitNotBefore)
 	committer  committer
 	commitTS   hlc.Timestamp
 	resolution Resolution
@@ -296,11 +295,7 @@ func (t *Txn) SetWindow(from, until hlc.Timestamp) {
 // writes also has their premises. At SERIALIZABLE, the commit fails if a read has changed before ts.
 //
 // The clock of the node must have reached ts. CommitNotBefore is safe for concurrent use.
-func (t *Txn) CommitNotBefore(ts hlc.Timestamp) {
-	for old := t.floor.Load(); old < uint64(ts) && !t.floor.CompareAndSwap(old, uint64(ts)); {
-		old = t.floor.Load()
-	}
-}
+func (t *Txn) CommitNotBefore(ts hlc.Timestamp) { t.floor.Raise(ts) }
 
 // Savepoint is a position in a transaction's writes and locks.
 type Savepoint struct{ seq uint32 }

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -46,6 +48,9 @@ The exit code is 1 if a finding is critical or a warning, or if the node does no
 				for i := range d.Findings {
 					d.Findings[i].Remedy = target.complete(d.Findings[i].Remedy)
 				}
+				if a.format == "table" && len(d.Clocks) > 1 {
+					printClocks(os.Stdout, d)
+				}
 				return printFindings(os.Stdout, d.Findings, a.format)
 			})
 		},
@@ -53,6 +58,15 @@ The exit code is 1 if a finding is critical or a warning, or if the node does no
 	a.addFlags(cmd)
 	addFormat(cmd, &a.format)
 	return cmd
+}
+
+// printClocks writes how well each node knows the time, and how far its machine's clock is ahead.
+func printClocks(w io.Writer, d server.Diagnosis) {
+	for _, id := range slices.Sorted(maps.Keys(d.Clocks)) {
+		c := d.Clocks[id]
+		fmt.Fprintf(w, "clock of %s: bound %.1f ms, error of the machine %+.1f ms\n", id, c.Bound.Seconds()*1e3, c.Error.Seconds()*1e3)
+	}
+	fmt.Fprintln(w)
 }
 
 // printFindings writes the findings. It returns an error if some need attention.

@@ -83,7 +83,7 @@ func (c *Clock) skipped(t time.Duration) Timestamp {
 // read returns the results of Peek and Latest.
 func (c *Clock) read() (peek, latest Timestamp) {
 	// In this order, last has no guess that the node has accepted after it has forgotten i.
-	last := Timestamp(c.last.Load())
+	last := c.last.Load()
 	i := c.interval.Load()
 	if i == nil {
 		peek = c.Peek()
@@ -124,6 +124,18 @@ func (c *Clock) Width() time.Duration {
 	}
 	peek, latest := c.read()
 	return min(latest.Sub(peek), MaxWidth)
+}
+
+// AgeWithin returns the greatest age of a snapshot that has all commits which ended more than d of real time ago. The result is not
+// positive if the node knows no such age.
+func (c *Clock) AgeWithin(d time.Duration) time.Duration {
+	if d <= 0 || !c.Synchronized() {
+		return 0
+	}
+	if !c.Alone() {
+		d -= (slowdown + Spread).Of(d)
+	}
+	return d - c.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
 }
 
 // Drifts returns Interval.Drifts.

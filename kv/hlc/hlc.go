@@ -92,7 +92,7 @@ type Clock struct {
 	source    Source
 	skips     *tick.Clock  // set before the clock is shared
 	maxOffset atomic.Int64 // time.Duration
-	last      atomic.Uint64
+	last      Maximum
 	bound     atomic.Uint64
 
 	// machine and doubts are set by NewNodeClock. interval is nil while the clock is alone, and changes only under mu.
@@ -125,28 +125,21 @@ func (c *Clock) Time() *tick.Clock {
 func (c *Clock) Now() Timestamp {
 	phys := uint64(FromMicros(c.Physical()))
 	for {
-		last := c.last.Load()
+		last := c.last.value.Load()
 		next := max(last+1, phys)
-		if c.last.CompareAndSwap(last, next) {
+		if c.last.value.CompareAndSwap(last, next) {
 			return Timestamp(next)
 		}
 	}
 }
 
 // Update moves the clock forward, so that later Timestamps are above ts. The cluster's time must have reached ts.
-func (c *Clock) Update(ts Timestamp) {
-	for {
-		last := c.last.Load()
-		if uint64(ts) <= last || c.last.CompareAndSwap(last, uint64(ts)) {
-			return
-		}
-	}
-}
+func (c *Clock) Update(ts Timestamp) { c.last.Raise(ts) }
 
 // Peek returns the largest Timestamp that was issued or passed to Update, or physical time if that is later. It does not issue a
 // new one.
 func (c *Clock) Peek() Timestamp {
-	return max(Timestamp(c.last.Load()), FromMicros(c.Physical()))
+	return max(c.last.Load(), FromMicros(c.Physical()))
 }
 
 // Physical returns physical time in microseconds since 1970.

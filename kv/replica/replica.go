@@ -38,8 +38,8 @@ type Replica struct {
 	// gcThreshold and intents are copies of state.gcThreshold and state.stats.Intents, which can be read without the mutex.
 	gcThreshold atomic.Uint64
 	intents     atomic.Int64
-	// writtenBefore is an hlc.Timestamp. See the method WrittenBefore.
-	writtenBefore atomic.Uint64
+	// writtenBefore is the highest argument of WrittenBefore.
+	writtenBefore hlc.Maximum
 	// refuse, if set, is the error for all requests. The replica is destroyed or frozen, or it does not know the outcome of a
 	// command that may have moved keys to another range.
 	refuse atomic.Pointer[refusal]

@@ -19,16 +19,9 @@ func (r *Replica) Uncertain(req *Request) hlc.Timestamp {
 	if b.Observed == 0 {
 		b.Observed = r.cfg.Clock.Peek()
 	}
-	return min(b.Txn.UncertaintyLimit, max(b.Observed, hlc.Timestamp(r.writtenBefore.Load())))
+	return min(b.Txn.UncertaintyLimit, max(b.Observed, r.writtenBefore.Load()))
 }
 
 // WrittenBefore records that the range may have values up to ts that were written when this node's clock was lower. Such values
 // come from an earlier lease, from a merged range, or from an intent that was written at a lower timestamp.
-func (r *Replica) WrittenBefore(ts hlc.Timestamp) {
-	for {
-		old := r.writtenBefore.Load()
-		if uint64(ts) <= old || r.writtenBefore.CompareAndSwap(old, uint64(ts)) {
-			return
-		}
-	}
-}
+func (r *Replica) WrittenBefore(ts hlc.Timestamp) { r.writtenBefore.Raise(ts) }

@@ -73,7 +73,7 @@ func (w *BulkWrite) Ingest(rest *Batch) bool {
 	}
 	e.dropRows(w.span)
 	if e.recent != nil {
-		raise(&e.recent.floor, w.newest)
+		e.recent.floor.Raise(w.newest)
 	}
 	if alone {
 		e.cacheIngested(w.repr)

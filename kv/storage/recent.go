@@ -2,7 +2,6 @@ package storage
 
 import (
 	"hash/maphash"
-	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -16,18 +15,13 @@ const recentSlots = 1 << 14
 // concurrent use.
 type recentVersions struct {
 	seed  maphash.Seed
-	slots [recentSlots]atomic.Uint64
+	slots [recentSlots]hlc.Maximum
 	// floor applies to all keys.
-	floor atomic.Uint64
+	floor hlc.Maximum
 }
 
-func (r *recentVersions) slot(key keys.Key) *atomic.Uint64 {
+func (r *recentVersions) slot(key keys.Key) *hlc.Maximum {
 	return &r.slots[maphash.Bytes(r.seed, key)%recentSlots]
-}
-
-func raise(bound *atomic.Uint64, ts hlc.Timestamp) {
-	for old := bound.Load(); old < uint64(ts) && !bound.CompareAndSwap(old, uint64(ts)); old = bound.Load() {
-	}
 }
 
 // VersionBound returns a timestamp at or above all versions of key, and all range tombstones, that batches and bulk writes have added
@@ -39,5 +33,5 @@ func (e *Engine) VersionBound(key keys.Key) hlc.Timestamp {
 	if e.rows == nil {
 		return hlc.Max
 	}
-	return hlc.Timestamp(max(e.recent.slot(key).Load(), e.recent.floor.Load()))
+	return max(e.recent.slot(key).Load(), e.recent.floor.Load())
 }

@@ -175,7 +175,7 @@ func (e *Engine) updateRowCache(repr []byte) {
 		switch kind {
 		case pebble.InternalKeyKindSet:
 			if versioned {
-				raise(e.recent.slot(key), ts)
+				e.recent.slot(key).Raise(ts)
 			}
 			// Stale rows of the catalog would stop a simulation before its checkers run.
 			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 || bytes.Compare(key, keys.TablePrefix(nil, keys.FirstUserTable)) < 0 {
@@ -189,7 +189,7 @@ func (e *Engine) updateRowCache(repr []byte) {
 			end, rest, _ := takeString(value)
 			suffix, _, _ := takeString(rest) // PutRangeTombstone writes one suffix
 			ts, _ = DecodeSuffix(suffix)
-			raise(&e.recent.floor, ts)
+			e.recent.floor.Raise(ts)
 			value = end
 			fallthrough
 		default:

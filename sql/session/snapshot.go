@@ -27,14 +27,8 @@ const StaleAgeMax = time.Minute
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
-	age := min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax))
-	if age > 0 {
-		if !clock.Alone() {
-			age -= age / 9 // the bound is in real time, and the cluster's time may run more slowly by a little over a tenth
-		}
-		age -= clock.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
-	}
-	if age <= 0 || !clock.Synchronized() {
+	age := clock.AgeWithin(min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax)))
+	if age <= 0 {
 		t.StepStatement()
 	} else {
 		if s.Txn.Block != BlockNone || !OnlyReadsTables(p) { // the snapshot may serve other tables than those of p
