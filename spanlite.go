@@ -28,6 +28,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/stdlib"
 
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/pgwire"
 	"github.com/spanlite/spanlite/pgwire/client"
@@ -41,6 +42,8 @@ type Options struct {
 	// Dir is the folder for the data. It is created if it does not exist. Only one process at a time may use it. If Dir is empty,
 	// the data is in memory and lost after Close.
 	Dir string
+	// EncryptionKey encrypts the files in Dir, for example encryption.FromFile(path). It may be nil.
+	EncryptionKey encryption.Source
 	// SQLAddr is the address for other processes, host:port on the loopback interface. Default: a free port.
 	SQLAddr string
 	// NoSocket opens no socket. Then only this process can connect, with DB and Dial.
@@ -86,7 +89,7 @@ var ErrClosed = errors.New("spanlite: server is closed")
 // Start starts a node and returns when it is ready. ctx limits only the start. Close stops the node.
 func Start(ctx context.Context, opts Options) (*Server, error) {
 	cfg := server.Config{
-		StoreDir: opts.Dir, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
+		StoreDir: opts.Dir, EncryptionKey: opts.EncryptionKey, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
 		CacheBytes: opts.CacheBytes, SQLMemoryBytes: opts.MemoryBytes, GCTTL: opts.GCTTL, Logger: opts.Logger,
 		DictionaryDir: opts.DictionaryDir, ExtensionDir: opts.ExtensionDir,
 		Parts: server.Parts{Console: opts.Console, Buckets: opts.Buckets},

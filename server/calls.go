@@ -42,8 +42,12 @@ const (
 	callStats    = "sql.stats"    // sql.StatisticsRequest -> sql.Statistics
 	callSignal   = "sql.signal"   // host.SignalRequest -> host.SignalResult
 
-	callJoinToken  = "join.token"  // -> string
-	callSecretKeys = "secret.keys" // []secret.Key -> []secret.Key
+	callJoinToken    = "join.token"    // -> string
+	callSecretKeys   = "secret.keys"   // []secret.Key -> []secret.Key
+	callSecretRotate = "secret.rotate" // -> string
+
+	callEncryption     = "cluster.encryption" // whether to rotate -> []NodeEncryption
+	callNodeEncryption = "node.encryption"    // whether to rotate -> NodeEncryption
 
 	callUpgradeStatus   = "upgrade.status" // -> []NodeVersion
 	callUpgradeFinalize = "upgrade.finalize"
@@ -190,6 +194,7 @@ func (g *gateway) registerCalls(d *diagnosis) {
 	handle(calls, callSignal, serving(func(_ context.Context, req host.SignalRequest) (host.SignalResult, error) {
 		return g.sql.Signal(req), nil
 	}))
+	handle(calls, callSecretRotate, serving(noRequest(g.rotateSecrets)))
 	handle(calls, callRangeReclaim, serving(g.handleReclaim))
 	handle(calls, callVerify, serving(func(ctx context.Context, _ none) (sql.Verdict, error) { return g.sql.Verify(ctx) }))
 	handle(calls, callUnreadable, func(context.Context, none) ([]string, error) {

@@ -17,6 +17,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
@@ -40,6 +41,8 @@ const (
 type Config struct {
 	// StoreDir is the folder for the node's data. If it is empty, the store is in memory.
 	StoreDir string
+	// EncryptionKey provides the key that encrypts the store and temporary files. If it is nil, they are plain.
+	EncryptionKey encryption.Source
 
 	// ListenAddr is the address for other nodes and administrators, and SQLAddr that for clients. With "none", the node opens no
 	// socket (embedded mode). HTTPAddr is the address for the console and metrics; if it is empty, there are none.
@@ -132,13 +135,7 @@ type Parts struct {
 
 // Process connects a node with the program that runs it. An embedded node needs none of it.
 type Process struct {
-	// FlushLog waits for a limited time until Logger has written its lines. The node calls it after a fatal error. It may be nil.
-	FlushLog func()
-	// CaptureLogs makes the node's log the default logger of the process, and that of gRPC. Only a program with one node may set it.
-	CaptureLogs bool
-	// LogFile is the file to which Logger writes, for reports. It may be empty. The rotated files are
-	// LogFile.1 (the newest), LogFile.2, and so on.
-	LogFile string
+	Log ProcessLog
 	// Flags has the value of each flag of the process by its name, for reports, which add the defaults. It has no secrets. It is nil
 	// in an embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
@@ -146,6 +143,16 @@ type Process struct {
 	LastCrash []byte
 	// Processors tells the node when it is short of processor time. If it is zero, the node estimates this from its requests.
 	Processors Processors
+}
+
+// ProcessLog describes the log behind Config.Logger.
+type ProcessLog struct {
+	// Flush waits for a limited time until the lines are written. The node calls it after a fatal error. It may be nil.
+	Flush func()
+	// Capture makes the node's log the default logger of the process, and that of gRPC. Only a program with one node may set it.
+	Capture bool
+	// File is the file of the log, for reports. It may be empty. The rotated files are File.1 (the newest), File.2, and so on.
+	File string
 }
 
 // Processors describes the processors of a node.

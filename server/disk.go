@@ -2,6 +2,7 @@ package server
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -21,7 +22,7 @@ type disk struct {
 }
 
 // openDisk opens the folder and the engine, and creates the clock.
-func openDisk(p *process) (*disk, error) {
+func openDisk(ctx context.Context, p *process) (*disk, error) {
 	d := &disk{proc: p}
 	opts := storage.Options{
 		CacheBytes: p.cfg.CacheBytes, NoRowCache: p.cfg.NoRowCache, MaxOpenFiles: p.sockets.descriptors.tables, MaxVersion: p.cfg.MaxVersion, Log: p.log,
@@ -32,6 +33,10 @@ func openDisk(p *process) (*disk, error) {
 	if p.cfg.FS != nil {
 		opts.MemTableBytes = 16 << 20
 		opts.BulkBytes, opts.GapSteps, opts.GapBytes = 4<<10, 2, 32<<10 // tests have little data
+	}
+	storeKeys, err := p.folder.unlock(ctx, p.cfg.EncryptionKey)
+	if err != nil {
+		return nil, err
 	}
 	if err := makeDir(p.folder.fs, p.folder.dir); err != nil {
 		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)
@@ -50,7 +55,10 @@ func openDisk(p *process) (*disk, error) {
 	if _, err := p.folder.fs.Stat(p.folder.fs.PathJoin(p.folder.dir, restoringFile)); err == nil {
 		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, errRestoring)
 	}
-	opts.FS, opts.Dir = p.folder.fs, p.folder.fs.PathJoin(p.folder.dir, "state")
+	if err := p.folder.adoptKey(storeKeys); err != nil {
+		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)
+	}
+	opts.FS, opts.Dir = p.folder.data, p.folder.fs.PathJoin(p.folder.dir, "state")
 	opts.Events = d.engineEvents()
 	engine, err := storage.Open(opts)
 	if err != nil {

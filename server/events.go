@@ -53,7 +53,7 @@ func openLogs(cfg *Config) *logs {
 	l := &logs{journal: events.NewJournal()}
 	l.loggers = events.NewLog(l.tail.Handler(cfg.Logger.Handler()), l.journal, cfg.ListenAddr)
 	l.tally = clusterwatch.NewTally(l.loggers.Logger())
-	if cfg.CaptureLogs {
+	if cfg.Log.Capture {
 		slog.SetDefault(l.loggers.Logger())
 		captureGRPCLog()
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/clock"
@@ -25,6 +26,12 @@ type folder struct {
 	fs  vfs.FS
 	dir string
 	log *slog.Logger
+
+	// unlock sets the following fields. data is the file system for encryptedFolders: encrypted, or fs if that is nil.
+	data      vfs.FS
+	encrypted *encryption.FS
+	// rotated wakes convertFiles.
+	rotated chan struct{}
 }
 
 // folderOf returns the folder that a configuration names. Without one, the store is in memory.
@@ -148,7 +155,7 @@ func (f *folder) makePrivate() error {
 			f.log.Warn("other users of the machine can list the folder of the store; run chmod 700 on it", "folder", f.dir, "error", err)
 		}
 	}
-	for _, name := range []string{"state", "log", "snapshots", "temp", clock.ClockFile, roster.File, ballastFile, restoringFile} {
+	for _, name := range []string{"state", "log", "snapshots", "temp", secretsFolder, encryption.RingFile, clock.ClockFile, roster.File, ballastFile, restoringFile} {
 		err := filepath.WalkDir(filepath.Join(f.dir, name), func(path string, e fs.DirEntry, err error) error {
 			if err != nil {
 				return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/branch"
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/census"
@@ -192,5 +193,9 @@ func (g *gateway) tempSpace() (*run.TempSpace, error) {
 		}
 	}
 	g.tempBytes = limit
-	return run.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill), nil
+	space := run.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill)
+	if f.encrypted != nil {
+		space.Encrypt = encryption.Scratch
+	}
+	return space, nil
 }

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -24,11 +23,13 @@ import (
 	"github.com/spanlite/spanlite/sql/secret"
 )
 
-// keyFiles keeps the keys of package secret. Each key is a file "secrets*.key" with 64 hex digits. The files belong beside the
+// keyFiles keeps the keys of package secret. Each key is a file "secrets*.key" with its hex digits. The files belong beside the
 // node's private key, where a copy of the store does not include them. The store's folder is the last resort.
 type keyFiles struct {
 	folders []keyFolder
-	log     *slog.Logger
+	// inbox is the folder of an encrypted store, or zero. Its keys move to the last of folders, which is encrypted.
+	inbox keyFolder
+	log   *slog.Logger
 }
 
 type keyFolder struct {
@@ -44,6 +45,9 @@ const keyExchangeTimeout = 3 * time.Second
 func (c *cluster) openSecrets() (*secret.Keyring, error) {
 	p := c.proc
 	files := keyFiles{folders: []keyFolder{{p.folder.fs, p.folder.dir}}, log: p.log}
+	if f := &p.folder; f.encrypted != nil {
+		files.inbox, files.folders[0] = files.folders[0], keyFolder{f.data, f.fs.PathJoin(f.dir, secretsFolder)}
+	}
 	if p.cfg.CertsDir != "" {
 		files.folders = slices.Insert(files.folders, 0, keyFolder{diskFS, p.cfg.CertsDir})
 	}
@@ -92,24 +96,44 @@ func (c *cluster) openSecrets() (*secret.Keyring, error) {
 }
 
 func (k keyFiles) load() (all []secret.Key, err error) {
+	if k.inbox.fs != nil {
+		err = k.inbox.each(func(name string, key secret.Key) error {
+			if err := k.folders[len(k.folders)-1].write(key); err != nil {
+				return err
+			}
+			return k.inbox.fs.RemoveAll(name)
+		})
+	}
 	for _, f := range k.folders {
-		names, err := f.fs.List(f.dir)
-		if err != nil && !errors.Is(err, fs.ErrPermission) { // a node needs no right to list the folder of its certificates
-			return nil, err
-		}
-		slices.Sort(names)
-		for _, name := range names {
-			if ok, _ := path.Match("secrets*.key", name); !ok {
-				continue
-			}
-			key, err := f.read(f.fs.PathJoin(f.dir, name))
-			if err != nil {
-				return nil, err
-			}
+		err = errors.Join(err, f.each(func(_ string, key secret.Key) error {
 			all = append(all, key)
+			return nil
+		}))
+	}
+	return all, err
+}
+
+// each visits the keys in the folder.
+func (f keyFolder) each(visit func(name string, key secret.Key) error) error {
+	names, err := f.fs.List(f.dir)
+	if err != nil && !errors.Is(err, fs.ErrPermission) { // a node needs no right to list the folder of its certificates
+		return err
+	}
+	slices.Sort(names)
+	for _, name := range names {
+		if ok, _ := path.Match("secrets*.key", name); !ok {
+			continue
+		}
+		name = f.fs.PathJoin(f.dir, name)
+		key, err := f.read(name)
+		if err == nil {
+			err = visit(name, key)
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // another call may have moved it
+			return err
 		}
 	}
-	return all, nil
+	return nil
 }
 
 func (f keyFolder) read(name string) (secret.Key, error) {
@@ -122,18 +146,20 @@ func (f keyFolder) read(name string) (secret.Key, error) {
 	if err != nil {
 		return secret.Key{}, err
 	}
-	b, err := hex.DecodeString(strings.TrimSpace(string(text)))
-	if err != nil || len(b) != len(secret.Key{}) {
+	key, ok := secret.ParseKey(string(text))
+	if !ok {
 		return secret.Key{}, fmt.Errorf("%s: want 64 hex digits", name)
 	}
-	return secret.Key(b), nil
+	return key, nil
 }
 
 func (k keyFiles) save(key secret.Key) error {
 	err := k.folders[0].write(key)
 	if err != nil && len(k.folders) > 1 {
-		k.log.Warn("the key for secrets goes to the store, where a thief of the store finds it; move its file to --certs-dir",
-			"file", secret.FileName(key.ID()), "error", err)
+		if k.inbox.fs == nil {
+			k.log.Warn("the key for secrets goes to the store, where a thief of the store finds it; move its file to --certs-dir",
+				"file", secret.FileName(key.ID()), "error", err)
+		}
 		err = k.folders[1].write(key)
 	}
 	return err

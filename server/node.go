@@ -72,7 +72,7 @@ func Start(ctx context.Context, cfg Config) (*Node, error) {
 }
 
 func (n *Node) start(ctx context.Context) (err error) {
-	if n.disk, err = openDisk(n.proc); err != nil {
+	if n.disk, err = openDisk(ctx, n.proc); err != nil {
 		return err
 	}
 	n.net = openNetwork(n.proc, n.disk)

@@ -83,8 +83,8 @@ func (p *process) fatal(err error) {
 	p.sayFarewell(err)
 	err = p.withRemedy(err)
 	p.log.Error("this node ends because of an error; start it again when the cause is removed", events.About(events.Node, nil), "error", err)
-	if p.cfg.FlushLog != nil {
-		p.cfg.FlushLog() // the caller may panic next
+	if p.cfg.Log.Flush != nil {
+		p.cfg.Log.Flush() // the caller may panic next
 	}
 	p.end(err)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/storage"
@@ -81,7 +82,8 @@ func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebui
 // Rebuild turns a node with a damaged store into a new node. The cluster of c forgets the node's replicas. The files of the store
 // in dir are moved to another folder, whose name is returned. At its next start, the node joins the cluster again. If the node is
 // running, if dir belongs to another node, or if a range has no quorum without it, Rebuild returns an error and changes nothing.
-func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (aside string, err error) {
+// key serves to check the owner of an encrypted store. It may be nil, because it may be lost.
+func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string, key encryption.Source) (aside string, err error) {
 	fs := diskFS
 	names, err := fs.List(dir)
 	if err != nil {
@@ -91,7 +93,13 @@ func (c *AdminClient) Rebuild(ctx context.Context, node uint32, dir string) (asi
 	if _, err := fs.Stat(state); err != nil {
 		return "", fmt.Errorf("--store=%s: this is no store: %w", dir, err)
 	}
-	if id, ok := storage.ReadIdentity(fs, state); ok && id.Node != keys.NodeID(node) {
+	store := folder{fs: fs, data: fs, dir: dir}
+	if key != nil {
+		if _, err := store.unlock(ctx, key); err != nil {
+			return "", err
+		}
+	}
+	if id, ok := storage.ReadIdentity(store.data, state); ok && id.Node != keys.NodeID(node) {
 		return "", fmt.Errorf("--store=%s belongs to %s, not to %s", dir, id.Node, keys.NodeID(node))
 	}
 	lock, err := fs.Lock(fs.PathJoin(state, "LOCK"))

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/backup"
 )
@@ -40,14 +41,18 @@ func rehearser(of *folder) (func(context.Context, *backup.Snapshot) (int64, erro
 		if err != nil {
 			return 0, err
 		}
-		rows, err = rehearse(ctx, dir, from)
+		var key encryption.Source
+		if of.encrypted != nil {
+			key = encryption.Fixed(encryption.NewKey())
+		}
+		rows, err = rehearse(ctx, dir, key, from)
 		return rows, errors.Join(err, os.RemoveAll(dir))
 	}, nil
 }
 
 // rehearse restores a snapshot into a folder, starts the node without sockets, and makes the checks of 'spanlite debug check'. As in
 // any restored cluster, subscriptions are disabled, so the node contacts nobody.
-func rehearse(ctx context.Context, dir string, from *backup.Snapshot) (rows int64, err error) {
+func rehearse(ctx context.Context, dir string, key encryption.Source, from *backup.Snapshot) (rows int64, err error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	checkSpace := func(int64) {
@@ -58,7 +63,7 @@ func rehearse(ctx context.Context, dir string, from *backup.Snapshot) (rows int6
 	checkSpace(0)
 	cfg := Config{
 		StoreDir: dir, ListenAddr: noSocket, SQLAddr: noSocket, CacheBytes: rehearsalCacheBytes, SQLMemoryBytes: rehearsalSQLBytes,
-		Startup: Startup{PauseJobs: true},
+		Startup: Startup{PauseJobs: true}, EncryptionKey: key,
 	}
 	from.TempDir = dir
 	if rows, err = Restore(ctx, cfg, from, checkSpace); err != nil {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// Reload adopts DrainWait, DrainTimeout and Flags from cfg, and ignores its other fields. It also reads the certificates again,
+// Reload adopts DrainWait, DrainTimeout and Flags from cfg, and ignores its other fields. It also reads the certificates and the store keys again,
 // and reopens the audit log. If one of these files cannot be used, Reload returns an error, and the previous one stays in use.
 func (n *Node) Reload(cfg Config) error {
 	cfg = cfg.withDefaults()
@@ -13,7 +13,7 @@ func (n *Node) Reload(cfg Config) error {
 	next.DrainWait, next.DrainTimeout, next.Flags = cfg.DrainWait, cfg.DrainTimeout, cfg.Flags
 	n.proc.reloaded.Store(&next)
 
-	var errs []error
+	errs := []error{n.proc.rotateKey(n.proc.ctx)}
 	if n.proc.certs != nil {
 		if err := n.proc.certs.refresh(); err != nil {
 			errs = append(errs, fmt.Errorf("--certs-dir: %w", err))

@@ -90,8 +90,8 @@ func (d *diagnosis) handleReport(ctx context.Context, req reportRequest) ([]repo
 		{Name: "replicas.json", Read: d.cluster.reportReplicas},
 		{Name: "statements.json", Read: d.withSQL((*gateway).reportStatements)},
 	}
-	if p.cfg.LogFile != "" {
-		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(p.cfg.LogFile) }})
+	if p.cfg.Log.File != "" {
+		parts = append(parts, report.Part{Name: "logfile.txt", Read: func(context.Context) (any, error) { return report.ReadLog(p.cfg.Log.File) }})
 	}
 	cpu := min(max(req.CPU, 0), CPUProfileMax)
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout+cpu)

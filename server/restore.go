@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -68,11 +69,15 @@ func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress fu
 // openForRestore creates a cluster without the SQL layer, in a store that is marked as incomplete.
 func (n *Node) openForRestore(ctx context.Context) (err error) {
 	f := &n.proc.folder
-	if n.disk, err = openDisk(n.proc); err != nil {
+	used := fmt.Errorf("--store=%s: there is a store already", f.dir)
+	if names, _ := f.fs.List(f.dir); slices.Contains(names, "log") && !slices.Contains(names, restoringFile) { // to open it could change its key
+		return used
+	}
+	if n.disk, err = openDisk(ctx, n.proc); err != nil {
 		return err
 	}
-	if _, used, err := n.disk.engine.Identity(); err != nil || used {
-		return errors.Join(err, fmt.Errorf("--store=%s: there is a store already", f.dir))
+	if _, ok, err := n.disk.engine.Identity(); err != nil || ok {
+		return errors.Join(err, used)
 	}
 	if err := os.WriteFile(filepath.Join(f.dir, restoringFile), nil, 0o600); err != nil {
 		return err

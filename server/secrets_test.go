@@ -17,6 +17,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/server/objectstore"
 )
 
@@ -75,9 +76,13 @@ func filesWith(t *testing.T, dir, text string) (names []string) {
 func TestSecretsAreSealed(t *testing.T) {
 	t.Parallel()
 	ctx, h, stores, bucket := t.Context(), newHook(t), t.TempDir(), t.TempDir()
+	storeKey := encryption.Fixed(encryption.NewKey())
 	start := func(name string, join ...string) *Node {
 		cfg := inMemory()
 		cfg.StoreDir, cfg.Join = filepath.Join(stores, name), join
+		if name == "restored" {
+			cfg.EncryptionKey = storeKey
+		}
 		cfg.Buckets = func(_, query string) (objectstore.Store, error) {
 			if !strings.Contains(query, "hush-of-s3") {
 				return nil, fs.ErrPermission
@@ -114,6 +119,26 @@ func TestSecretsAreSealed(t *testing.T) {
 	second := start("second", first.ListenAddr())
 	require.Eventually(t, func() bool { return len(keysOf("second")) == 1 }, time.Minute, 10*time.Millisecond, "a new node fetches the key")
 	connectTo(t, ctx, second).await(connection, "[password=hush-of-the-publisher]")
+
+	keyOfBackup := keysOf("first")[0]
+	uses := func(file string) (n int) {
+		jobs, err := first.gateway.jobs.Unfinished(ctx)
+		require.NoError(t, err)
+		stored := c.line("SHOW hba_rules")
+		for _, j := range jobs {
+			stored += string(j.Payload)
+		}
+		sealed := "sealed:1:" + strings.TrimPrefix(filepath.Base(file), "secrets-")[:15]
+		return strings.Count(stored, sealed) + strings.Count(stored, base64.StdEncoding.EncodeToString([]byte(sealed)))
+	}
+	rotated, err := first.gateway.rotateSecrets(ctx)
+	require.NoError(t, err)
+	require.Zero(t, uses(keyOfBackup))
+	require.GreaterOrEqual(t, uses(rotated), 6)
+	connectTo(t, ctx, second).await(connection, "[password=hush-of-the-publisher]")
+	c.must(ctx, "INSERT INTO t VALUES ('after-the-rotation')")
+	h.await(t, "after-the-rotation")
+
 	require.NoError(t, second.Stop())
 	require.NoError(t, first.Stop())
 	require.NotEmpty(t, filesWith(t, filepath.Join(stores, "first", "log"), "not-a-secret"), "the search finds clear text")
@@ -124,15 +149,17 @@ func TestSecretsAreSealed(t *testing.T) {
 
 	cfg := inMemory()
 	cfg.StoreDir = filepath.Join(stores, "restored")
-	_, err := Restore(ctx, cfg, snapshotIn(t, backups, 0), nil)
+	cfg.EncryptionKey = storeKey
+	_, err = Restore(ctx, cfg, snapshotIn(t, backups, 0), nil)
 	require.NoError(t, err)
 	c = connectTo(t, ctx, start("restored"))
 	require.Contains(t, c.line(connection), "sealed:", "a backup has no key")
 	c.must(ctx, "ALTER SUBSCRIPTION sub ENABLE")
 	c.await("SELECT error LIKE '%copy its file secrets-%' FROM spanlite_jobs WHERE kind = 'subscription'", "[t]")
 	c.must(ctx, "ALTER SUBSCRIPTION sub DISABLE")
-	require.NoError(t, os.Rename(keysOf("first")[0], filepath.Join(cfg.StoreDir, "secrets.key")))
+	require.NoError(t, os.Rename(keyOfBackup, filepath.Join(cfg.StoreDir, "secrets.key")))
 	require.Equal(t, "[password=hush-of-the-publisher]", c.line(connection))
+	require.NoFileExists(t, filepath.Join(cfg.StoreDir, "secrets.key"), "an encrypted store keeps no plain key")
 }
 
 func TestKeyForSecretsIsBesideCertificates(t *testing.T) {

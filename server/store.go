@@ -151,13 +151,14 @@ func (c *cluster) start() error {
 		return err
 	}
 	c.proc.spawn(c.time.Run)
+	c.startEncryption()
 	return nil
 }
 
 func (c *cluster) raftConfig(inMemory bool) raftgroup.Config {
 	f := &c.proc.folder
 	raft := raftgroup.Config{
-		FS: f.fs, Dir: f.fs.PathJoin(f.dir, "log"), SnapshotDir: f.fs.PathJoin(f.dir, "snapshots"), Metrics: c.raftMetrics,
+		FS: f.data, Dir: f.fs.PathJoin(f.dir, "log"), SnapshotDir: f.fs.PathJoin(f.dir, "snapshots"), Metrics: c.raftMetrics,
 		Timing: raftgroup.Timing{SupportDuration: supportDuration, SupportInterval: supportInterval},
 		Events: c.raftEvents(), LivenessPayload: c.time.Reading, OnLivenessPayload: c.time.Receive,
 	}

@@ -200,6 +200,7 @@ func verifyBackups(ctx context.Context, loc *backup.Location) error {
 }
 
 func newRestore() *cobra.Command {
+	var key keyOptions
 	var cfg server.Config
 	var l locationFlags
 	var logLevel, asOf string
@@ -225,12 +226,18 @@ afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
 					return usageError{err}
 				}
 			}
+			source, err := key.source()
+			if err != nil {
+				return usageError{err}
+			}
+			cfg.EncryptionKey = source
 			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error { return restore(ctx, cfg, loc, at, allowGap) })
 		},
 	}
 	l.addFlags(cmd)
 	cmd.Flags().StringVar(&asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
 	addAllowGap(cmd, &allowGap)
+	key.addFlags(cmd.Flags())
 	cmd.Flags().StringVar(&cfg.StoreDir, "store", "", "folder of the new node's data; made if it does not exist")
 	cmd.Flags().StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
 	cmd.AddCommand(newRestoreObject("database"), newRestoreObject("table"))

@@ -52,6 +52,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/rowcache", ""},
 	{"kv/gaps", "kv/rowcache"},
 	{"kv/storage", "kv/gaps kv/rowcache"},
+	{"kv/encryption", "kv/storage"},
 	{"kv/mvcc", "kv kv/gaps kv/rowcache kv/storage"},
 	{"kv/liveness", "kv kv/storage"},
 	{"kv/placement", "kv kv/liveness"},
@@ -226,8 +227,8 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/catchup", "kv"},
 	{"server/roster", "kv kv/liveness kv/storage server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
-	{"server", "server/census server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/roster server/catchup server/upgrade server/wakeup server/login"},
-	{".", "pgwire pgwire/client server server/console/backend server/objectstore"},
+	{"server", "kv/encryption server/census server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/roster server/catchup server/upgrade server/wakeup server/login"},
+	{".", "kv/encryption pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"spanlitetest/cluster/network", "kv"},
 	{"spanlitetest/cluster", "kv pgwire/client server spanlitetest/cluster/network sql/expr sql/sqlstate sql/types"},
@@ -236,7 +237,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
 	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser sql/syntax/token"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
-	{"cmd/spanlite", "spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
+	{"cmd/spanlite", "kv/encryption spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.
@@ -256,7 +257,7 @@ var doors = []struct {
 	{"github.com/blevesearch/snowballstem", []string{"sql/search/textsearch/stemmer/..."}},
 	{"github.com/cockroachdb/pebble", []string{"kv/storage", "kv/mvcc", "kv/replica"}},
 	// The log uses the same file system as Pebble.
-	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server", "server/clock", "server/roster", "spanlitetest/cluster"}},
+	{"github.com/cockroachdb/pebble/v2/vfs", []string{"kv/encryption", "kv/storage", "kv/replica", "raftgroup", "raftgroup/logstore", "server", "server/clock", "server/roster", "spanlitetest/cluster"}},
 	{"github.com/minio/minio-go", []string{"server/objectstore/s3"}},
 	{"github.com/go-ldap", []string{"server/login/ldap"}},
 	{"github.com/coreos/go-oidc", []string{"server/login/openid"}},

@@ -71,7 +71,7 @@ func newRoot() *cobra.Command {
 	})
 	root.AddCommand(
 		newStart(), newCheckConfig(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(),
-		newRestore(), newMigrate(), newCert(), newHealth(), newDoctor(), newDebug(), newMan(), newVersion(),
+		newRestore(), newMigrate(), newCert(), newEncryption(), newHealth(), newDoctor(), newDebug(), newMan(), newVersion(),
 	)
 	for _, c := range root.Commands() {
 		if c.RunE != nil && c.Args == nil {

@@ -212,6 +212,7 @@ func newNodeRecommission(a *admin) *cobra.Command {
 
 func newNodeRebuild(a *admin) *cobra.Command {
 	var store string
+	var key keyOptions
 	cmd := &cobra.Command{
 		Use:   "rebuild NODE",
 		Short: "Replace a damaged store by copies from the other nodes",
@@ -229,8 +230,12 @@ Nothing is changed if the live nodes do not have a quorum of all ranges without 
 			if store == "" {
 				return usageError{fmt.Errorf("--store is missing: the folder that holds the node's data")}
 			}
+			source, err := key.source()
+			if err != nil {
+				return usageError{err}
+			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
-				aside, err := c.Rebuild(ctx, node, store)
+				aside, err := c.Rebuild(ctx, node, store, source)
 				if err != nil {
 					return err
 				}
@@ -239,6 +244,7 @@ Nothing is changed if the live nodes do not have a quorum of all ranges without 
 			})
 		},
 	}
+	key.addFlags(cmd.Flags())
 	cmd.Flags().StringVar(&store, "store", "", "folder of the node's data")
 	return cmd
 }

@@ -53,7 +53,7 @@ func runNode(o *startOptions, args []string) error {
 	}
 	p := &process{args: args, started: o, log: log, cfg: o.cfg}
 	o.warnOfVariables(p.log.own())
-	p.cfg.Logger, p.cfg.FlushLog, p.cfg.CaptureLogs = log.Logger, log.flush, true
+	p.cfg.Logger, p.cfg.Log.Flush, p.cfg.Log.Capture = log.Logger, log.flush, true
 	p.cfg.LastCrash, p.cfg.Processors = crash, processors()
 
 	addSpareProcessors()
@@ -174,8 +174,8 @@ func banner(node *server.Node, cfg server.Config) string {
 	fmt.Fprintf(&b, "%s\n\n", server.Version())
 	fmt.Fprintf(&b, "node:    n%d of cluster %s (%s)\n", node.ID(), node.ClusterID(), node.ClusterName())
 	fmt.Fprintf(&b, "store:   %s\n", cfg.StoreDir)
-	if cfg.LogFile != "" {
-		fmt.Fprintf(&b, "log:     %s\n", cfg.LogFile)
+	if cfg.Log.File != "" {
+		fmt.Fprintf(&b, "log:     %s\n", cfg.Log.File)
 	}
 	if cfg.CertsDir == "" {
 		fmt.Fprintf(&b, "sql:     psql '%s'\n", node.URL())

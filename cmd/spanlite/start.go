@@ -37,7 +37,7 @@ first of these forms counts:
   sql-addr: db1:7432
 
 SIGTERM and SIGINT drain the node and end it; a second one ends it at once.
-SIGHUP reads the file and the certificates again, and reopens the log files.`,
+SIGHUP reads the file, the certificates and the store keys again, and reopens the log files.`,
 		RunE: func(*cobra.Command, []string) error {
 			if err := o.resolve(); err != nil {
 				return usageError{err}
@@ -54,6 +54,7 @@ type startOptions struct {
 	flags                 *pflag.FlagSet
 	cfg                   server.Config
 	log                   logOptions
+	key                   keyOptions
 	file, join, joinToken string
 }
 
@@ -93,6 +94,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.DurationVar(&cfg.DrainTimeout, "drain-timeout", 0, "how long a draining node then waits for open transactions (default 15s)")
 	f.BoolVar(&cfg.PauseJobs, "pause-jobs", false, "pause interrupted jobs instead of continuing them, if one of them keeps ending the node")
 	o.log.addFlags(f)
+	o.key.addFlags(f)
 }
 
 // resolve adds the environment and the file to the parsed command line, checks all values, and completes o.cfg except for its
@@ -110,7 +112,7 @@ func (o *startOptions) resolve() error {
 		o.cfg.Join = strings.Split(o.join, ",")
 	}
 	o.cfg.KeepHistory, o.cfg.Parts = true, allParts()
-	o.cfg.LogFile, o.cfg.Flags = o.log.file, config.Values(o.flags)
+	o.cfg.Log.File, o.cfg.Flags = o.log.file, config.Values(o.flags)
 	switch {
 	case o.cfg.StoreDir == "":
 		return errors.New("--store is missing: the folder that holds the node's data")
@@ -119,7 +121,9 @@ func (o *startOptions) resolve() error {
 	case o.log.file != "" && filepath.Clean(o.log.file) == filepath.Clean(o.cfg.AuditLog):
 		return errors.New("--log-file and --audit-log must be different files")
 	}
-	return errors.Join(o.log.validate(o.flags), o.cfg.Validate())
+	var err error
+	o.cfg.EncryptionKey, err = o.key.source()
+	return errors.Join(err, o.log.validate(o.flags), o.cfg.Validate())
 }
 
 // readStartOptions returns the options for a command line, with the present contents of the file.

@@ -388,6 +388,14 @@ func (l *Log) writeOut(writes []write) error {
 	return seg.file.SyncData()
 }
 
+// encryptedFile is a file of package encryption. It must know of bytes that will be overwritten, so that it uses no key stream twice.
+type encryptedFile interface {
+	// Renew discards the contents, and keeps their space.
+	Renew() error
+	// Extend occupies n bytes at off, with undefined contents.
+	Extend(off, n int64) error
+}
+
 // A new segment is filled with zeros in fillSteps steps. A step is taken only if it has room for fillSyncs writes of the present
 // size.
 const (
@@ -403,8 +411,11 @@ func (l *Log) fillAhead(seg *segment, end int64, size int) error {
 	if end < seg.filled || step < int64(fillSyncs*size) {
 		return nil
 	}
-	l.out = append(l.out[:0], make([]byte, step)...)
 	seg.filled = end + step
+	if f, ok := seg.file.(encryptedFile); ok {
+		return f.Extend(end, step)
+	}
+	l.out = append(l.out[:0], make([]byte, step)...)
 	_, err := seg.file.WriteAt(l.out, end)
 	return err
 }
@@ -437,7 +448,11 @@ func (l *Log) createSegment(seg *segment) error {
 		_ = f.Preallocate(0, seg.size)
 	}
 	// The name is durable first, so that a crash leaves no free file with a new header.
-	if err = l.dir.Sync(); err == nil {
+	err = l.dir.Sync()
+	if e, ok := f.(encryptedFile); ok && err == nil {
+		err = e.Renew()
+	}
+	if err == nil {
 		_, err = f.Write(seg.encode())
 	}
 	if err == nil {

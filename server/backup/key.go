@@ -21,6 +21,12 @@ import (
 //	+-------------------+------------+----------+
 type Key []byte
 
+func newKey() Key {
+	k := make(Key, chacha20poly1305.KeySize)
+	rand.Read(k)
+	return k
+}
+
 // keyFileBytesMax limits how much of a key file is read.
 const keyFileBytesMax = 1024
 

@@ -168,7 +168,7 @@ func (s *Snapshot) rows(ctx context.Context, layers []*Manifest, span keys.Span,
 			return err
 		}
 		defer os.RemoveAll(dir)
-		scratch := &Location{key: s.loc.key}
+		scratch := &Location{key: newKey()} // the store may be encrypted although the backup is not
 		if dir, err = filepath.Abs(dir); err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strconv"
 	"time"
@@ -252,4 +253,22 @@ func (r *Runner) Wait(ctx context.Context, id uint64) (*Job, error) {
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// Reseal gives the secrets in all payloads the newest key. These jobs continue from their checkpoints.
+func (r *Runner) Reseal(ctx context.Context) error {
+	defer r.q.wakeRunner()
+	jobs, err := r.Unfinished(ctx)
+	for _, j := range jobs {
+		if payload := string(j.Payload); r.Secrets().Reseal(ctx, payload) == payload {
+			continue
+		}
+		err = errors.Join(err, r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
+			return r.change(ctx, txn, j.ID, func(j *Job) error {
+				j.Payload = []byte(r.Secrets().Reseal(ctx, string(j.Payload)))
+				return nil
+			})
+		}))
+	}
+	return err
 }

@@ -10,16 +10,22 @@
 // The keys are in files, and never in the replicated data. The first node that seals a text creates a key, and gives it to the other
 // nodes. A node also asks for keys when it starts, and when it meets an unknown ID. Two nodes can create a key at the same time. The
 // cluster then has both, so the nodes need no agreement.
+//
+// The key with the highest generation seals. Rotate adds one, and the owners of secrets then call Reseal. Earlier keys stay, because
+// backups need them. So an interrupted rotation loses nothing.
 package secret
 
 import (
+	"cmp"
 	"context"
 	"crypto/aes"
 	"crypto/cipher"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/base64"
+	"encoding/binary"
 	"encoding/hex"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -41,17 +47,38 @@ const (
 	Login        Purpose = "login"
 )
 
-// Key is a key of AES-256.
-type Key [32]byte
+var purposes = []Purpose{Backup, Changefeed, Subscription, Login}
+
+// Key is a key of AES-256, followed by its generation as a big-endian number.
+type Key [keyBytes + 4]byte
+
+const keyBytes = 32
+
+// ParseKey reads the hex digits of a key. The generation is optional.
+func ParseKey(text string) (k Key, ok bool) {
+	b, err := hex.DecodeString(strings.TrimSpace(text))
+	copy(k[:], b)
+	return k, err == nil && (len(b) == keyBytes || len(b) == len(k))
+}
+
+func (k Key) generation() uint32 { return binary.BigEndian.Uint32(k[keyBytes:]) }
+
+func newest(keys []Key) Key {
+	return slices.MaxFunc(keys, func(a, b Key) int { return cmp.Compare(a.generation(), b.generation()) })
+}
+
+func (k Key) seal(p Purpose, text string) string {
+	return prefix + k.ID() + ":" + base64.RawURLEncoding.EncodeToString(k.cipher().Seal(nil, nil, []byte(text), []byte(p)))
+}
 
 // ID returns the public name of the key.
 func (k Key) ID() string {
-	hash := sha256.Sum256(k[:])
+	hash := sha256.Sum256(k[:keyBytes])
 	return hex.EncodeToString(hash[:8])
 }
 
 func (k Key) cipher() cipher.AEAD {
-	block, _ := aes.NewCipher(k[:]) // neither call can fail with a key of this size
+	block, _ := aes.NewCipher(k[:keyBytes]) // neither call can fail with a key of this size
 	aead, _ := cipher.NewGCMWithRandomNonce(block)
 	return aead
 }
@@ -70,7 +97,7 @@ type Keyring struct {
 	cfg Config
 
 	mu   sync.Mutex
-	keys []Key // only grows; the first one seals
+	keys []Key // only grows
 }
 
 // New returns a Keyring. It reads and creates keys only when it needs them.
@@ -84,17 +111,61 @@ func (r *Keyring) Seal(ctx context.Context, p Purpose, text string) (string, err
 	// Each call shares the keys, because a node may have missed them, and may have to continue the job.
 	keys, err := r.Share(ctx)
 	if err == nil && len(keys) == 0 {
-		var key Key
-		rand.Read(key[:])
-		if _, err = r.Merge([]Key{key}); err == nil {
-			keys, err = r.Share(ctx)
-		}
+		keys, err = r.add(ctx, 0)
 	}
 	if err != nil {
 		return "", err
 	}
-	sealed := keys[0].cipher().Seal(nil, nil, []byte(text), []byte(p))
-	return prefix + keys[0].ID() + ":" + base64.RawURLEncoding.EncodeToString(sealed), nil
+	return newest(keys).seal(p, text), nil
+}
+
+// add creates a key, and returns all keys.
+func (r *Keyring) add(ctx context.Context, generation uint32) ([]Key, error) {
+	var key Key
+	rand.Read(key[:keyBytes])
+	binary.BigEndian.PutUint32(key[keyBytes:], generation)
+	if _, err := r.Merge([]Key{key}); err != nil {
+		return nil, err
+	}
+	return r.Share(ctx)
+}
+
+// Rotate creates the key that seals from now on.
+func (r *Keyring) Rotate(ctx context.Context) (Key, error) {
+	keys, err := r.Share(ctx)
+	if err == nil {
+		keys, err = r.add(ctx, newest(append(keys, Key{})).generation()+1)
+	}
+	if err != nil {
+		return Key{}, err
+	}
+	return newest(keys), nil
+}
+
+// sealedTexts matches a sealed text, also in the form that JSON gives to bytes. The length of the prefix is a multiple of three.
+var sealedTexts = regexp.MustCompile(prefix + `[0-9a-f]{16}:[\w-]+|` + base64.StdEncoding.EncodeToString([]byte(prefix)) + `[\w+/=]+`)
+
+// Reseal returns a document, such as JSON, whose sealed texts have the newest key. They keep their purposes. Texts that do not open
+// stay as they are.
+func (r *Keyring) Reseal(ctx context.Context, document string) string {
+	return sealedTexts.ReplaceAllStringFunc(document, func(text string) string {
+		if !IsSealed(text) {
+			if b, err := base64.StdEncoding.Strict().DecodeString(text); err == nil {
+				return base64.StdEncoding.EncodeToString([]byte(r.Reseal(ctx, string(b))))
+			}
+			return text
+		}
+		keys := r.known()
+		if !slices.ContainsFunc(keys, func(k Key) bool { return k != newest(keys) && strings.HasPrefix(text, prefix+k.ID()) }) {
+			return text
+		}
+		for _, p := range purposes {
+			if plain, err := r.Open(ctx, p, text); err == nil {
+				return newest(keys).seal(p, plain)
+			}
+		}
+		return text
+	})
 }
 
 // Open decrypts a result of Seal. It returns other texts unchanged.

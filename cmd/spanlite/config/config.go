@@ -176,7 +176,7 @@ const hidden = "<hidden>"
 
 // Secrets are recognised by their form, so that a new flag is safe without a declaration.
 var (
-	secretName = regexp.MustCompile(`token|password|secret|header|key$`)
+	secretName = regexp.MustCompile(`token|password|secret|header|key$|command$`)
 	urlUser    = regexp.MustCompile(`://.*@`)
 	urlQuery   = regexp.MustCompile(`(://[^?]*\?).*`)
 )

@@ -46,6 +46,9 @@ tls:
 # their volumes, next to the sealed data.
 sealingKeySecret: ""
 
+# A secret with store.key, which encrypts the volumes (docs/security.md). Keep a copy outside of Kubernetes.
+encryptionKeySecret: ""
+
 # The job that creates the cluster at the first installation. If a tool renders the chart itself, as Argo CD does, turn this off after
 # the first start. Otherwise, a first pod that has lost its volume and cannot reach the others could create a second cluster.
 init: true

@@ -4,7 +4,9 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"slices"
 	"syscall"
@@ -13,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
@@ -29,6 +32,7 @@ const (
 // kill is the longest time without an acknowledged insert until the next node is killed. Its 99th percentile must be below gapGoal.
 //
 // -soak.size is the number of kills in a round. The seed determines the victims and the pauses, but not the timing of the nodes.
+// With an odd seed, each node begins to encrypt at its first restart, and each kill hits a rotation of the key.
 func TestRandomKills(t *testing.T) { soak.Rounds(t, 0, testRandomKills) }
 
 var busyThreads = flag.Int("busy-threads", 0, "the number of threads that compete with the nodes of TestRandomKills for each core")
@@ -49,6 +53,9 @@ func testRandomKills(t *testing.T, seed uint64) {
 	var gaps, clientGaps durations
 	for began := time.Now(); len(gaps) < kills && !t.Failed(); {
 		before, victim := len(gaps), c.nodes[rng.IntN(len(c.nodes))]
+		if seed%2 == 1 {
+			c.rotateKey()
+		}
 		at := time.Now()
 		n, story := killAndRestart(l, victim, rng)
 		gap, clientGap := l.takeGaps()
@@ -75,6 +82,20 @@ func testRandomKills(t *testing.T, seed uint64) {
 	t.Logf("%d inserts acknowledged, %d ambiguous, %d refused; %d transfers, %d failed", ok, open, no, l.transfers.Load(), l.retries.Load())
 	soak.Count(t, len(gaps), "kills")
 	require.Less(t, gaps.percentile(99), gapGoal)
+}
+
+// rotateKey adds a store key. Encrypted nodes adopt it at once, and the others at their next start.
+func (c *cluster) rotateKey() {
+	file := filepath.Join(c.dir, "store.key")
+	earlier, err := os.ReadFile(file)
+	if err != nil {
+		c.flags = append(c.flags, "--encryption-key-file="+file)
+	}
+	require.NoError(c.t, os.WriteFile(file, fmt.Appendf(nil, "%x\n%s", encryption.NewKey(), earlier), 0o600))
+	c.eventually(patience, "rotation", func() error {
+		_, err := c.admin(c.nodes[0], "encryption", "rotate")
+		return err
+	})
 }
 
 // killAndRestart kills a node and starts it again, at once or after the other nodes have taken over. Sometimes it kills the node

@@ -89,13 +89,13 @@ func (n *nemesis) copyStores(ctx context.Context, hold time.Duration) {
 		p := n.r.c.Copy(node)
 		copies, join = append(copies, p), append(join, p.Addr())
 	}
-	for _, p := range copies {
+	for i, p := range copies {
 		delay := upTo(n.rng, 4*time.Second)
 		n.work.Go(func() {
 			pause(ctx, delay)
 			ctx, cancel := context.WithTimeout(ctx, hold)
 			defer cancel()
-			node, err := p.Start(ctx, func(cfg *server.Config) { cfg.Join = join })
+			node, err := p.Start(ctx, func(cfg *server.Config) { cfg.Join, cfg.EncryptionKey = join, n.r.storeKeys(nodes[i]) })
 			if _, refused := errors.AsType[*roster.CopyError](err); refused {
 				n.r.events.count("copy refused")
 			}

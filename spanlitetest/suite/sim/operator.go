@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
@@ -24,6 +25,21 @@ type releases struct {
 	final bool
 }
 
+// storeKeys encrypts the stores in two of five runs. Each restart of a node brings a new key, so faults hit the conversion of files. In
+// half of these runs, the stores are plain until the first restart.
+func (r *run) storeKeys(node int) encryption.Source {
+	const keysMax = 20 // the key ring stays in one block, so its random size does not change a crash
+	n := min(int(r.starts[node-1].Load()), keysMax) - int(r.cfg.Seed%5)
+	if r.cfg.Seed%5 > 1 || n == 0 {
+		return nil
+	}
+	var keys []encryption.Key
+	for ; n > 0; n-- {
+		keys = append(keys, encryption.Key{byte(n)})
+	}
+	return encryption.Fixed(keys...)
+}
+
 // configure prepares each start of a node.
 func (r *run) configure(node int, cfg *server.Config) {
 	if r.cfg.Seed%2 == 0 { // these runs spread their load, and the others gather it
@@ -31,6 +47,8 @@ func (r *run) configure(node int, cfg *server.Config) {
 	}
 	// With small segments, the log is truncated often. Each sync is also cheaper, because it copies the whole file in memory.
 	cfg.LogSegmentBytes = 128 << 10
+	r.starts[node-1].Add(1)
+	cfg.EncryptionKey = r.storeKeys(node)
 	if r.cfg.Regions > 0 {
 		cfg.Locality = region((node - 1) % r.cfg.Regions)
 	}

@@ -130,6 +130,7 @@ func Run(t *testing.T, cfg Config) *Result {
 	if cfg.Relay {
 		r.workloads = []workload{newRelay(), new(registers), new(stale)}
 	}
+	r.starts = make([]atomic.Int32, cfg.Nodes)
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)
 	testcluster.SimulateSeed(t, cfg.Seed, &r.progress, r.simulate)
 	for _, w := range r.workloads {
@@ -146,9 +147,10 @@ type run struct {
 	workloads []workload
 	events    eventCounts
 	releases  releases
-	progress  atomic.Bool  // set while virtual time passes, until the clients end
-	frozen    atomic.Int64 // the node whose clocks stand still, or 0
-	began     time.Time    // start of the first burst
+	starts    []atomic.Int32 // by node - 1
+	progress  atomic.Bool    // set while virtual time passes, until the clients end
+	frozen    atomic.Int64   // the node whose clocks stand still, or 0
+	began     time.Time      // start of the first burst
 
 	mu         sync.Mutex
 	result     Result

@@ -1,10 +1,6 @@
 package run
 
-import (
-	"os"
-
-	"github.com/spanlite/spanlite/sql/types"
-)
+import "github.com/spanlite/spanlite/sql/types"
 
 // storeFile holds the chunks of a RowStore that do not fit in work_mem. Each chunk is written once, when it is complete, column by
 // column (AppendVec). It is read back when one of its rows is needed. The most recently read chunks stay in memory.
@@ -14,7 +10,7 @@ import (
 //
 // A chunk ends early if its rows are wide. So the memory of a paged store does not depend on the width of its rows.
 type storeFile struct {
-	f     *os.File
+	f     RawFile
 	space *TempSpace
 	bytes int64
 	// places holds the location of each chunk. Size 0 means that the chunk has not been written.

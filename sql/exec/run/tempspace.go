@@ -2,6 +2,7 @@ package run
 
 import (
 	"errors"
+	"io"
 	"os"
 	"sync/atomic"
 	"syscall"
@@ -14,10 +15,20 @@ import (
 // to all statements of a node together. So they cannot fill the disk that holds the data, or use up the file descriptors of the
 // process. It is safe for concurrent use.
 type TempSpace struct {
+	// Encrypt wraps each new file. It may be nil, and must be set before the space is used.
+	Encrypt func(RawFile) RawFile
+
 	dir          string
 	bytes, files *memory.Quota
 	// own is the temp_file_limit of a session's share in bytes, or nil.
 	own atomic.Pointer[int64]
+}
+
+// RawFile is a temporary file without accounting.
+type RawFile = interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
 }
 
 // NewTempSpace returns a space of at most bytesMax bytes and filesMax files, where 0 means unlimited. The folder dir must exist.
@@ -31,7 +42,7 @@ func (t *TempSpace) SessionShare() *TempSpace {
 	if t == nil {
 		return nil
 	}
-	return &TempSpace{dir: t.dir, bytes: t.bytes.SessionShare(), files: t.files.SessionShare()}
+	return &TempSpace{Encrypt: t.Encrypt, dir: t.dir, bytes: t.bytes.SessionShare(), files: t.files.SessionShare()}
 }
 
 // SetLimit applies the setting temp_file_limit to the share of a session. A negative number removes the limit.
@@ -54,7 +65,7 @@ func (t *TempSpace) Used() int64 {
 
 // create creates a file without a name, so that it disappears with its descriptor, even if the process dies. A nil TempSpace has
 // no limit.
-func (t *TempSpace) create() (*os.File, error) {
+func (t *TempSpace) create() (RawFile, error) {
 	dir := ""
 	if t != nil {
 		dir = t.dir
@@ -74,11 +85,14 @@ func (t *TempSpace) create() (*os.File, error) {
 		t.close(f, 0)
 		return nil, TempFileError("unlink", err)
 	}
+	if t != nil && t.Encrypt != nil {
+		return t.Encrypt(f), nil
+	}
 	return f, nil
 }
 
 // close closes a file returned by create, and releases the bytes that grow has taken for it.
-func (t *TempSpace) close(f *os.File, bytes int64) {
+func (t *TempSpace) close(f RawFile, bytes int64) {
 	f.Close()
 	if t != nil {
 		t.files.Give(1)
@@ -111,7 +125,7 @@ func (t *TempSpace) shrink(n int64) {
 
 // TempFile is a file in a TempSpace. One goroutine at a time may use it.
 type TempFile struct {
-	f     *os.File
+	f     RawFile
 	space *TempSpace
 	Bytes int64
 }

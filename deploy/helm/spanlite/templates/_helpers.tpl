@@ -61,6 +61,12 @@ resources:
             - {key: ca.crt, path: ca.crt}
             - {key: tls.crt, path: node.crt}
             - {key: tls.key, path: node.key}
+      {{- with .Values.encryptionKeySecret }}
+      - secret:
+          name: {{ quote . }}
+          items:
+            - {key: store.key, path: store.key}
+      {{- end }}
       {{- with .Values.sealingKeySecret }}
       - secret:
           name: {{ quote . }}

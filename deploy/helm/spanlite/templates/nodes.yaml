@@ -87,6 +87,9 @@ spec:
             - name: ZONE
               valueFrom:
                 fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            {{- if .Values.encryptionKeySecret }}
+            - {name: SPANLITE_ENCRYPTION_KEY_FILE, value: /etc/spanlite/certs/store.key}
+            {{- end }}
             # As a variable, it also serves the commands of "kubectl exec".
             - {name: SPANLITE_CERTS_DIR, value: /etc/spanlite/certs}
           {{- with .Values.environmentSecret }}

@@ -1,0 +1,66 @@
+package encryption
+
+import (
+	"crypto/cipher"
+	"io"
+	"slices"
+	"sort"
+)
+
+// RandomAccess is a temporary file.
+type RandomAccess = interface {
+	io.ReaderAt
+	io.WriterAt
+	io.Closer
+}
+
+// Scratch encrypts an empty file with a random key, which only the memory has. Bytes that were never written are undefined. No other
+// call may overlap with a write.
+func Scratch(raw RandomAccess) RandomAccess {
+	return &scratch{RandomAccess: raw, block: NewKey().block(), parts: []part{{}}}
+}
+
+type scratch struct {
+	RandomAccess
+	block cipher.Block
+	// parts divides all offsets, in ascending order. Invariant: those from size on are in the last part, which has stream 0.
+	parts   []part
+	size    int64
+	streams uint64
+}
+
+// part says which key stream the bytes from start to the next part have.
+type part struct {
+	start  int64
+	stream uint64
+}
+
+// after returns the index of the first part that starts after off.
+func (s *scratch) after(off int64) int {
+	return sort.Search(len(s.parts), func(i int) bool { return s.parts[i].start > off })
+}
+
+func (s *scratch) WriteAt(p []byte, off int64) (int, error) {
+	end, stream := off+int64(len(p)), uint64(0)
+	if off < s.size && len(p) > 0 {
+		s.streams++
+		stream = s.streams
+		next := s.after(end)
+		s.parts = slices.Replace(s.parts, s.after(off-1), next, part{off, stream}, part{end, s.parts[next-1].stream})
+	}
+	s.size = max(s.size, end)
+	return writeAt(s.RandomAccess, 0, s.block, stream, p, off)
+}
+
+func (s *scratch) ReadAt(p []byte, off int64) (int, error) {
+	n, err := s.RandomAccess.ReadAt(p, off)
+	for next, rest := s.after(off), p[:n]; len(rest) > 0; next++ {
+		size := int64(len(rest))
+		if next < len(s.parts) {
+			size = min(size, s.parts[next].start-off)
+		}
+		xorAt(s.block, s.parts[next-1].stream, rest, rest[:size], off)
+		rest, off = rest[size:], off+size
+	}
+	return n, err
+}

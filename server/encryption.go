@@ -1,0 +1,181 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/encryption"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/secret"
+)
+
+// This file connects package encryption with a node, and has the calls of 'spanlite encryption'.
+
+// secretsFolder has the keys for secrets in an encrypted store.
+const secretsFolder = "secrets"
+
+// encryptedFolders are the folders of a store that folder.data is for. The files beside them have addresses and times, but no data.
+var encryptedFolders = []string{"state", "log", "snapshots", secretsFolder}
+
+// unlock checks the key of the store, and sets data and encrypted. It changes no file. source is nil for a plain store.
+func (f *folder) unlock(ctx context.Context, source encryption.Source) (storeKeys []encryption.Key, err error) {
+	if source != nil {
+		if storeKeys, err = source(ctx); err != nil {
+			return nil, err
+		}
+	}
+	e, err := encryption.Open(f.fs, f.dir, encryptedFolders, storeKeys)
+	if err != nil {
+		return nil, fmt.Errorf("--store=%s: %w", f.dir, err)
+	}
+	if f.data = f.fs; source != nil {
+		f.data, f.encrypted, f.rotated = e, e, make(chan struct{}, 1)
+	}
+	return storeKeys, nil
+}
+
+// adoptKey makes an unlocked store use the first key, before the engine opens. It refuses the store of a running node.
+func (f *folder) adoptKey(storeKeys []encryption.Key) error {
+	if f.encrypted == nil {
+		return nil
+	}
+	state := f.fs.PathJoin(f.dir, "state")
+	if err := errors.Join(makeDir(f.fs, state), makeDir(f.fs, f.fs.PathJoin(f.dir, secretsFolder))); err != nil {
+		return err
+	}
+	lock, err := f.fs.Lock(f.fs.PathJoin(state, "LOCK"))
+	if err != nil {
+		return &storage.LockedError{Dir: state, Cause: err}
+	}
+	// A killed process may have left a key ring that is not durable.
+	return errors.Join(f.encrypted.Rotate(storeKeys), storage.SyncDir(f.fs, f.dir), lock.Close())
+}
+
+// rotateKey asks the source again, and rotates if it has a new key.
+func (p *process) rotateKey(ctx context.Context) error {
+	if p.folder.encrypted == nil {
+		return nil
+	}
+	storeKeys, err := p.cfg.EncryptionKey(ctx)
+	if err == nil {
+		err = p.folder.encrypted.Rotate(storeKeys)
+	}
+	select {
+	case p.folder.rotated <- struct{}{}:
+	default:
+	}
+	return err
+}
+
+// convertRetry is the time between two attempts to convert files.
+const convertRetry = time.Minute
+
+// convertFiles gives all files the newest key, at the start and after each rotation. It leaves the disk free for two thirds of the time.
+func (f *folder) convertFiles(ctx context.Context) {
+	for ctx.Err() == nil {
+		var retry <-chan time.Time
+		if s := f.encrypted.Status(); f.encrypted.Converting() {
+			f.log.Info("the store has a new key, and converts its files", "key_id", s.Key, "files", s.FilesLeft)
+			err := f.encrypted.Convert(func(took time.Duration) error { return cmp.Or(ctx.Err(), kv.Sleep(ctx, 2*took)) })
+			if err == nil {
+				f.log.Info("all files of the store have the new key", "key_id", f.encrypted.Status().Key)
+			} else if ctx.Err() == nil {
+				f.log.Warn("some files of the store cannot get the new key; check the disk", "error", err)
+				retry = time.After(convertRetry)
+			}
+		}
+		select {
+		case <-f.rotated:
+		case <-retry:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// NodeEncryption is the status of a node's store. Its State can also be "plain", or "unknown" if the node has not answered.
+type NodeEncryption struct {
+	Node keys.NodeID
+	encryption.Status
+	// Error says why the node has not answered or not rotated.
+	Error string
+}
+
+// startEncryption registers the calls, and converts old files in the background.
+func (c *cluster) startEncryption() {
+	p := c.proc
+	own := func(ctx context.Context, rotate bool) (NodeEncryption, error) {
+		n := NodeEncryption{Node: c.identity.Node, Status: encryption.Status{State: "plain"}}
+		if rotate {
+			if err := p.rotateKey(ctx); err != nil {
+				n.Error = err.Error()
+			}
+		}
+		if p.folder.encrypted != nil {
+			n.Status = p.folder.encrypted.Status()
+		}
+		return n, nil
+	}
+	handle(c.net.service, callNodeEncryption, own)
+	handle(c.net.service, callEncryption, func(ctx context.Context, rotate bool) (list []NodeEncryption, err error) {
+		timeout := infoTimeout
+		if rotate {
+			timeout = time.Minute // for the key command
+			auditAction(p.auditLog(), "encryption rotate", "cluster")
+		}
+		nodes := map[keys.NodeID]NodeEncryption{}
+		for _, id := range c.peers.Others(func(s liveness.Status) bool { return s.State != liveness.Decommissioned }) {
+			nodes[id] = NodeEncryption{id, encryption.Status{State: "unknown"}, "no answer"}
+		}
+		nodes[c.identity.Node], err = own(ctx, rotate)
+		peer.Ask(ctx, c.peers, c.peers.Live(), timeout, callNodeEncryption, rotate, func(id keys.NodeID, n NodeEncryption) { nodes[id] = n })
+		return slices.SortedFunc(maps.Values(nodes), func(a, b NodeEncryption) int { return cmp.Compare(a.Node, b.Node) }), err
+	})
+	if p.folder.encrypted != nil {
+		p.spawn(p.folder.convertFiles)
+	}
+}
+
+// Encryption returns the status of each node.
+func (c *AdminClient) Encryption(ctx context.Context) ([]NodeEncryption, error) {
+	return adminCall[[]NodeEncryption](ctx, c, callEncryption, false)
+}
+
+// RotateKeys makes each node read its store keys again, and returns the status afterwards.
+func (c *AdminClient) RotateKeys(ctx context.Context) ([]NodeEncryption, error) {
+	return adminCall[[]NodeEncryption](ctx, c, callEncryption, true)
+}
+
+// RotateSecrets seals all stored secrets with a new key, and returns the name of its file.
+func (c *AdminClient) RotateSecrets(ctx context.Context) (file string, err error) {
+	return adminCall[string](ctx, c, callSecretRotate, none{})
+}
+
+func (g *gateway) rotateSecrets(ctx context.Context) (file string, err error) {
+	key, err := g.secrets.Rotate(ctx)
+	if err != nil {
+		return "", err
+	}
+	auditAction(g.audit, "encryption rotate-secrets", key.ID())
+	return secret.FileName(key.ID()), errors.Join(g.jobs.Reseal(ctx), g.sql.ResealRules(ctx))
+}
+
+// ExportSecrets writes the keys for secrets to a folder, and returns their number.
+func (c *AdminClient) ExportSecrets(ctx context.Context, dir string) (int, error) {
+	all, err := adminCall[[]secret.Key](ctx, c, callSecretKeys, []secret.Key{})
+	if err == nil {
+		err = makeDir(diskFS, dir)
+	}
+	for i := 0; i < len(all) && err == nil; i++ {
+		err = keyFolder{diskFS, dir}.write(all[i])
+	}
+	return len(all), err
+}
