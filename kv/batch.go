@@ -65,6 +65,9 @@ type Header struct {
 	// A one-phase commit may release the locks of its writes before it is decided.
 	Early bool
 
+	// Low lets a busy node delay the batch (package priority).
+	Low bool
+
 	// GatewayNode is the node to which the client is connected.
 	GatewayNode keys.NodeID
 

@@ -17,6 +17,7 @@ import (
 //	+-----------------+-------------+--------------+-------------------------+--------------------+--------------+---------+
 //	flags: bit 0 a transaction follows, bit 1 inconsistent, bit 2 the reply shall have the lock waits, bit 3 fresh,
 //	bit 4 any replica, bit 5 a trace parent follows, bit 6 pinned, bit 7 early
+//	wait: the policy, plus 3 for low priority
 //	trace parent: the ID of the trace, 16 bytes, and that of the span, 8 bytes
 //	after the ops: the number of parts u8, and the rangeID u64 and op count u32 of each
 //
@@ -53,6 +54,8 @@ const (
 	batchHasParent    = 1 << 5
 	batchPinned       = 1 << 6
 	batchEarly        = 1 << 7
+
+	waitLow = uint8(WaitSkipLocked) + 1
 )
 
 // These bits say which fields of an Op are present. The first bits are flags without further data.
@@ -141,7 +144,11 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 	if b.PinnedFor != 0 {
 		flags |= batchPinned
 	}
-	dst = append(dst, batchVersion, flags, uint8(b.Wait))
+	wait := uint8(b.Wait)
+	if b.Low {
+		wait += waitLow
+	}
+	dst = append(dst, batchVersion, flags, wait)
 	dst = appendU64(dst, uint64(b.RangeID))
 	dst = appendU64(dst, b.RangeGeneration)
 	dst = appendU64(dst, uint64(b.ReadTS))
@@ -172,13 +179,14 @@ func (c Codec) AppendBatch(dst []byte, b *Batch) []byte {
 func (c Codec) DecodeBatch(src []byte, b *Batch) error {
 	r := WireReader{b: src}
 	r.Version(batchVersion, "batch")
-	flags := r.U8()
+	flags, wait := r.U8(), r.Enum(2*waitLow-1, "wait policy")
 	b.Header = Header{
 		Inconsistent:      flags&batchInconsistent != 0,
 		Fresh:             flags&batchFresh != 0,
 		Early:             flags&batchEarly != 0,
 		AnyReplica:        flags&batchAnyReplica != 0,
-		Wait:              WaitPolicy(r.Enum(uint8(WaitSkipLocked), "wait policy")),
+		Wait:              WaitPolicy(wait % waitLow),
+		Low:               wait >= waitLow,
 		RangeID:           keys.RangeID(r.U64()),
 		RangeGeneration:   r.U64(),
 		ReadTS:            r.TS(),

@@ -87,14 +87,14 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		DB: catalogDB, Source: g.catalog, Registry: registry, Parser: query.CatalogParser(), CheckProcedure: query.CheckProcedure,
 		Postgres: query.PostgresNames{}, Present: g.db.Present, Peers: g.schemaLocks, Placer: c, Logger: p.log,
 		GCTTL: p.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(p.cfg.ExtensionDir), Memory: p.schemaAccount,
-		Clock: c.clock, VectorBytes: p.cfg.SQLMemoryBytes / 2, JobMemory: p.jobMemory,
+		Clock: c.clock, VectorBytes: p.cfg.SQLMemoryBytes / 2, JobMemory: p.jobMemory, Scheduler: p.scheduler,
 		Start: job.Start{Culprit: job.Culprit(p.cfg.LastCrash), PauseAll: p.cfg.PauseJobs},
 	})
 	g.jobs = g.newJobRunner()
 	g.backups = backupjob.Service{
 		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
-		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes,
+		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
 	if p.sockets.listen != nil {

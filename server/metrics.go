@@ -39,6 +39,7 @@ func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
 		TableWaits: &g.tableWaits.times,
 		Memory:     g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, Clock: func() timesync.Status { return g.cluster.time.Status()[g.cluster.identity.Store] },
 		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: c.disk.diskWait, Certificates: g.proc.certificateExpiries,
+		Paused: g.proc.scheduler.Paused,
 		CPUWait: func() time.Duration {
 			_, waited := cpuTimes(&cfg.Process)
 			return waited

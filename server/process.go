@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/memory"
@@ -29,8 +30,9 @@ type process struct {
 	certs  *certificates
 	folder folder
 	// memory limits the memory of queries, including work for other nodes.
-	memory *memory.Pool
-	upper  upper
+	memory    *memory.Pool
+	scheduler *priority.Scheduler
+	upper     upper
 
 	// ctx ends when the node stops. The goroutines in wg run until then.
 	ctx    context.Context
@@ -52,6 +54,7 @@ func newProcess(cfg Config, abortStart context.CancelCauseFunc) (_ *process, err
 		cfg: cfg, began: time.Now(), logs: openLogs(&cfg), memory: memory.NewPool(cfg.SQLMemoryBytes), failure: make(chan error, 1), abortStart: abortStart,
 	}
 	p.log = p.logs.loggers.Logger()
+	p.scheduler = p.newScheduler()
 	p.folder = folderOf(&cfg, p.log)
 	if p.sockets, err = openSockets(&p.cfg, p.log); err != nil {
 		p.logs.close()

@@ -122,7 +122,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 		return nil, fmt.Errorf("--store=%s: %w", p.folder.dir, err)
 	}
 	c.registry.SetStoreAlive(c.store.Host().Liveness().StoreAlive)
-	local, remote := traced(tracer, c.store, c.dialer)
+	local, remote := traced(tracer, c.store, priorityTransport{c.dialer, &p.upper})
 	c.dist = dist.New(dist.Config{
 		Clock: c.clock, LocalStore: c.identity.Store, Local: local, LocalFirstRange: c.store.FirstRange,
 		Transport: c.prober.Requests.Transport(remote), Nodes: c.registry.Nodes, Distance: c.registry.Distance, Together: true,
@@ -146,7 +146,7 @@ func (c *cluster) start() error {
 	c.proc.upper.cluster.Store(c)
 	c.registry.Seed(c.net.roster.Records()) // from now on, upper.met does this
 	c.registerCalls()
-	c.net.service.SetStore(c.backend)
+	c.net.service.SetStore(priorityBackend{c.backend, c.proc.scheduler})
 	if err := c.store.Start(store.Cluster{Sender: c.dist, Learn: c.dist.Learn, Peers: c.dialer}); err != nil {
 		return err
 	}

@@ -119,7 +119,6 @@ type Server struct {
 	journals  *replication.Journals
 	host      *host.Node
 
-	yielders expr.Yielders
 	// leaveHeap undoes heaplimit.Register.
 	leaveHeap func()
 
@@ -141,12 +140,12 @@ func (srv *Server) Host() *host.Node { return srv.host }
 
 // NewServer returns the SQL layer of a node. The caller must call Close.
 func NewServer(cfg Config) *Server {
-	srv := &Server{cfg: cfg, yielders: expr.NewYielders()}
+	srv := &Server{cfg: cfg}
 	srv.mu.sessions = map[uint64]*Session{}
 	srv.node = &session.Node{
 		ID: cfg.Node, DB: cfg.DB, Catalog: cfg.Catalog, Waits: cfg.Waits, Memory: cfg.Memory, Temp: cfg.Temp, GCTTL: cfg.GCTTL, Logger: cfg.Logger,
 		TempMemory: temporary.Budget{Bytes: cfg.TempTableBytes}, TempIDs: catalog.NewTempIDs(cfg.Node),
-		Time: cfg.DB.Clock().Time(), Clock: cfg.DB.Clock(),
+		Time: cfg.DB.Clock().Time(), Clock: cfg.DB.Clock(), Scheduler: cfg.Schema.Config.Scheduler,
 		AwaitSerializable: cfg.AwaitSerializable,
 	}
 	statistics := stats.NewCache()

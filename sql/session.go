@@ -147,7 +147,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 		Transaction: routineTransaction{s.block, s.retrier}, Cursors: routineCursors{s.portals},
 	}
 	ec := state.Eval
-	ec.System, ec.Routines, ec.Yielders = s, s.routines, srv.yielders
+	ec.System, ec.Routines = s, s.routines
 	ec.TextSearch, ec.Settings.Names = lexicon.New(cfg.Dictionaries, state.Catalog), names
 	return s
 }

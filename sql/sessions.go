@@ -45,6 +45,7 @@ func (s *Session) describeTxn(start hlc.Timestamp) *observe.TxnInfo {
 	a := s.activity()
 	return &observe.TxnInfo{
 		Node: s.srv.cfg.Node, PID: a.PID, User: a.User, UserID: a.UserID, Application: a.ApplicationName, State: a.State, Query: a.Query, Started: start.Time(),
+		Low: s.state.Eval.Turn.Low(),
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 const module = "github.com/spanlite/spanlite"
 
 // leaves may be imported by all packages. They import only the standard library and each other.
-var leaves = []string{"kv/clusterversion", "kv/histogram", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes", "kv/tick", "kv/unpack", "sql/quote"}
+var leaves = []string{"kv/clusterversion", "kv/histogram", "kv/hlc", "kv/keys", "kv/invariant", "kv/longbytes", "kv/priority", "kv/tick", "kv/unpack", "sql/quote"}
 
 // ofExtensions are the packages that every extension may import.
 const ofExtensions = "sql/catalog sql/expr sql/expr/builtins sql/extension sql/search/inverted sql/settings sql/sqlstate sql/stackdepth sql/types"
@@ -34,6 +34,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/hlc", "kv/invariant kv/tick"},
 	{"kv/keys", ""},
 	{"kv/longbytes", ""},
+	{"kv/priority", ""},
 	{"kv/unpack", ""},
 	{"sql/quote", ""},
 

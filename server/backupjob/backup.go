@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/peer"
@@ -50,8 +51,10 @@ type Service struct {
 	// PrepareRange is store.Store.PrepareRange. RangeMaxBytes is the size above which a range splits.
 	PrepareRange  func(context.Context, keys.Key, keys.StoreID) error
 	RangeMaxBytes int64
-	Jobs          *job.Runner
-	Schema        *change.Node
+	// Scheduler slows down full backups on a busy node. It may be nil.
+	Scheduler *priority.Scheduler
+	Jobs      *job.Runner
+	Schema    *change.Node
 	// Restored receives the numbers of rows of restored tables. Their statistics may have been outdated when the backup was made.
 	Restored func(ctx context.Context, rows map[catalog.ID]int64)
 	// Rehearse restores a snapshot as a new cluster in a temporary folder, checks this cluster, and deletes it. It returns the number of

@@ -82,7 +82,7 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 	for _, span := range spans {
 		var err error
 		if after == 0 {
-			err = exportRows(ctx, rows, span, upTo, func(r backup.Record) error { return add(r, true) })
+			err = b.exportRows(ctx, rows, span, upTo, func(r backup.Record) error { return add(r, true) })
 		} else {
 			err = b.exportChanges(ctx, span, after, upTo, add)
 		}
@@ -124,7 +124,7 @@ func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Se
 		if !exists(index.IDs[0]) {
 			continue
 		}
-		err := exportRows(ctx, rows, index.IDs[0].Span(), at, func(r backup.Record) error {
+		err := b.exportRows(ctx, rows, index.IDs[0].Span(), at, func(r backup.Record) error {
 			r.TS = br.created
 			return w.Add(ctx, r)
 		})
@@ -154,9 +154,11 @@ func indexesOf(ctx context.Context, past catalog.PastTxn, table uint32) (exists 
 }
 
 // exportRows calls add for the rows of a span.
-func exportRows(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, add func(backup.Record) error) (err error) {
+func (b *Service) exportRows(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, add func(backup.Record) error) (err error) {
 	for span.Start != nil && err == nil {
+		began := time.Now()
 		span.Start, err = exportPage(ctx, sender, span, at, exportPageBytes, add)
+		b.Scheduler.Rest(ctx, began)
 	}
 	return err
 }

@@ -49,6 +49,8 @@ type Local struct {
 	DiskWait func() time.Duration
 	// CPUWait returns how long the threads of the process have waited for a processor.
 	CPUWait func() time.Duration
+	// Paused returns how long work with low priority has paused.
+	Paused func() time.Duration
 	// Certificates returns when the certificates expire, by their kinds.
 	Certificates func() map[string]time.Time
 }
@@ -81,6 +83,7 @@ func (l Local) reportNode(r *report) {
 	r.gauge("disk_available_bytes", "Free space of the file system with the store, in bytes.", float64(available))
 	r.gauge("disk_wait_seconds", "Age of the oldest unfinished sync or stalled write, in seconds. It grows while the disk hangs.", l.DiskWait().Seconds())
 	r.counter("cpu_wait_seconds_total", "Time for which threads of the process were ready to run but had no processor, in seconds. Only Linux reports it.", l.CPUWait().Seconds())
+	r.counter("low_priority_paused_seconds_total", "Time for which jobs and statements with low priority have paused for others, in seconds.", l.Paused().Seconds())
 	for kind, expiry := range l.Certificates() {
 		r.gauge("certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires, in seconds.",
 			float64(expiry.Unix()), "certificate", kind)

@@ -1,10 +1,12 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -52,7 +54,7 @@ func newExpressionSampler(ctx context.Context, c *Context, t *catalog.Table, ord
 		return nil
 	}
 	ec := how.Expressions.EvalContext()
-	ec.Turn, ec.Yielders, ec.Meter.Interrupted = time.Now(), c.Eval.Yielders, ec.Canceled
+	ec.Turn, ec.Meter.Interrupted = cmp.Or(c.Eval.Turn.Helper(), new(priority.Turn)), ec.Canceled
 	s := &expressionSampler{c: col, ctx: ctx, ec: ec, exprs: make([]expr.Expr, n), failed: make([]bool, n),
 		ords: ords, row: make(types.Row, len(t.Columns)), values: make(types.Row, n), thinAt: thinInterval}
 	for i, key := range col.Keys {

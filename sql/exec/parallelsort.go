@@ -38,14 +38,13 @@ func (p *parallelSort) sort() {
 // offer starts a goroutine for a part, or returns false.
 func (p *parallelSort) offer(part []sortEntry, depth int) bool {
 	r := p.op.r
-	if int(p.running.Load()) >= r.Workers {
+	if int(p.running.Load()) >= r.Workers || !r.Eval.Turn.MayHaveHelpers() {
 		return false
 	}
-	if !r.ForceParallel && (len(part) < sortPartMin || len(part) > sortPartMax || run.IdleProcessors() <= 0) {
+	if !r.ForceParallel && (len(part) < sortPartMin || len(part) > sortPartMax || run.IdleProcessors(r.Eval.Turn) <= 0) {
 		return false
 	}
-	ec := &expr.EvalContext{Ctx: r.Ctx}
-	r.YieldWith(ec)
+	ec := &expr.EvalContext{Ctx: r.Ctx, Turn: r.Eval.Turn.Helper()}
 	p.running.Add(1)
 	p.wg.Go(func() {
 		defer p.running.Add(-1)

@@ -2,11 +2,9 @@ package expr
 
 import (
 	"context"
-	"runtime"
-	"runtime/metrics"
-	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -20,10 +18,8 @@ type EvalContext struct {
 	*types.Settings
 	// TxnTime and StmtTime are the start times of the transaction and the statement, in microseconds since 2000-01-01 UTC.
 	TxnTime, StmtTime int64
-	// Turn is the time when the statement last yielded the processor. If it is zero, the statement never yields.
-	Turn time.Time
-	// Yielders limits the statements of a node that wait in the queue of the Go scheduler. If it is nil, there is no limit.
-	Yielders Yielders
+	// Turn makes the statement give way to others. It may be nil.
+	Turn *priority.Turn
 	// Clock is the clock of clock_timestamp, timeofday and pg_sleep.
 	Clock *hlc.Clock
 	// Random returns 64 random bits. It is nil until setseed sets it.
@@ -232,52 +228,13 @@ func (ec *EvalContext) Suspend() (resume func()) {
 
 // Canceled returns an error (57014) if the statement has been cancelled.
 func (ec *EvalContext) Canceled() error {
-	ec.giveWay() // yield here, because every long loop calls Canceled
+	ec.Turn.GiveWay(ec.Ctx) // yield here, because every long loop calls Canceled
 	if ec.Ctx == nil || ec.Ctx.Err() == nil {
 		return nil
 	}
 	e := sqlstate.New(sqlstate.QueryCanceled, "canceling statement due to user request")
 	e.Cause = context.Cause(ec.Ctx)
 	return e
-}
-
-// turnMax is how long a statement computes before it yields the processor. The Go runtime preempts a goroutine only after 10 ms.
-// With 50 such statements on two processors, each step of a short statement would wait for 250 ms.
-const turnMax = time.Millisecond
-
-func (ec *EvalContext) giveWay() {
-	if !ec.Turn.IsZero() && time.Since(ec.Turn) > turnMax {
-		// If the scheduler has a free processor, no goroutine is waiting. Yielding would only wake a thread.
-		if processors, busy := SchedulerLoad(); busy >= processors {
-			ec.Yielders.yield()
-		}
-		ec.Turn = time.Now()
-	}
-}
-
-// SchedulerLoad returns the number of processors of the Go scheduler, and the number of running and runnable goroutines.
-func SchedulerLoad() (processors, busy int) {
-	samples := []metrics.Sample{
-		{Name: "/sched/gomaxprocs:threads"}, {Name: "/sched/goroutines/running:goroutines"}, {Name: "/sched/goroutines/runnable:goroutines"},
-	}
-	metrics.Read(samples)
-	return int(samples[0].Value.Uint64()), int(samples[1].Value.Uint64() + samples[2].Value.Uint64())
-}
-
-// Yielders is a semaphore for statements that yield the processor. The Go scheduler has no priorities, so each step of a heartbeat
-// or a commit waits for all goroutines in its queue. The semaphore keeps this queue short, however many statements compute.
-type Yielders chan struct{}
-
-// NewYielders returns a semaphore that keeps all cores busy. The Go scheduler may have more processors than there are cores.
-func NewYielders() Yielders { return make(Yielders, min(runtime.GOMAXPROCS(0), runtime.NumCPU())) }
-
-// yield lets other goroutines run. It needs no context, because a slot is held only until its goroutine is scheduled again.
-func (y Yielders) yield() {
-	if y != nil {
-		y <- struct{}{}
-		defer func() { <-y }()
-	}
-	runtime.Gosched()
 }
 
 // BorrowVec returns a scratch vector of type t. The caller gives it back with ReturnVec.

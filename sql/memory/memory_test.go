@@ -139,3 +139,22 @@ func TestTree(t *testing.T) {
 		require.Equal(t, step.used, node.Used(), step.what)
 	}
 }
+
+func TestLimit(t *testing.T) {
+	const mb = 1 << 20
+	node := memory.NewPool(100 * mb)
+	session := func(role uint32) *memory.Account {
+		p, leave := node.Join(role)
+		t.Cleanup(leave)
+		p.Limit(6, 10)
+		return p.NewAccount()
+	}
+	a, b := session(1), session(1)
+	require.NoError(t, a.Grow(6*mb))
+	require.Error(t, a.Grow(1), "the limit of the session")
+	require.EqualValues(t, 4*mb, b.Available())
+	require.NoError(t, b.Grow(4*mb))
+	require.Error(t, b.Grow(1), "the limit of the role")
+	require.NoError(t, session(1).Grow(mb/2), "small statements still run")
+	require.NoError(t, session(2).Grow(6*mb))
+}

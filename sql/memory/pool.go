@@ -62,6 +62,15 @@ func (p *Pool) Join(role uint32) (session *Pool, leave func()) {
 	}
 }
 
+// Limit bounds the share of a session, and that of its role, by percentages of the node's pool. The session keeps what it has.
+func (p *Pool) Limit(sessionPercent, rolePercent int64) {
+	q := &p.quota
+	if all := q.Limit(); q.most.Load() != all/100*sessionPercent || q.parentMost.Load() != all/100*rolePercent {
+		q.most.Store(all / 100 * sessionPercent)
+		q.parentMost.Store(all / 100 * rolePercent)
+	}
+}
+
 func (p *Pool) share(part float64) *Pool {
 	return &Pool{quota: Quota{parent: &p.quota, part: part}}
 }
@@ -89,5 +98,5 @@ func (p *Pool) grow(n int64) error {
 func outOfMemory(n, limit int64) error {
 	return sqlstate.New(sqlstate.OutOfMemory, "out of memory").
 		WithDetail("Failed on request of size %d: the limit is %d bytes.", n, max(limit, 0)).
-		WithHint("A session may use at most half of the query memory that other sessions leave free. The server option --max-sql-memory sets the total.")
+		WithHint("A session may use at most half of the query memory that other sessions leave free, within spanlite.memory_share and spanlite.role_memory_share. The server option --max-sql-memory sets the total.")
 }

@@ -15,6 +15,8 @@ type Quota struct {
 	parent *Quota // nil for the node's quota
 	// part is the fraction that a share may take of the units that are free or already belong to the share.
 	part float64
+	// most and parentMost are fixed limits for the share and its parent, or 0. They apply when this share or one below it grows.
+	most, parentMost atomic.Int64
 
 	// limit is the node's limit, 0 for none. A share that uses at most smallMax may grow even if other shares leave it little.
 	// 1/reservePart of the limit is reserved for such small shares. If smallMax is 0, there is no reserve.
@@ -79,6 +81,12 @@ func (q *Quota) room(small bool) (room, limit int64) {
 		own := s.used.Load()
 		if most := int64(float64(free+own) * s.part); most-own < room {
 			room, limit = most-own, most
+		}
+		if most := s.most.Load(); most > 0 && most-own < room {
+			room, limit = most-own, most
+		}
+		if most, all := s.parentMost.Load(), s.parent.used.Load(); most > 0 && most-all < room {
+			room, limit = most-all, most
 		}
 	}
 	return room, limit

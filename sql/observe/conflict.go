@@ -34,6 +34,8 @@ type TxnInfo struct {
 	// Query is the current statement of the session, or its last one.
 	Query   string    `json:"query"`
 	Started time.Time `json:"started"`
+	// Low means that the session has low priority.
+	Low bool `json:"low,omitempty"`
 }
 
 // ConflictInfo is a row of spanlite_conflicts. It describes an error that another transaction has caused.

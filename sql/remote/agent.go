@@ -75,6 +75,7 @@ func (n *Node) newAgent(snapshot *catalog.Snapshot, l login) *agent {
 		a.State.Close()
 		return nil
 	}
+	a.State.SetTurnOwner(func() (uint32, bool) { return a.req.pid, a.req.urgent || a.State.Txn.HasLocks() })
 	a.State.OnWarning = func(*sqlstate.Error) { _ = a.State.RequireGateway() }
 	return a
 }
@@ -104,7 +105,6 @@ func (a *agent) serve(ctx context.Context, req *request, dst []byte) (_ []byte, 
 func (a *agent) begin() *txn.Txn {
 	s, ec, req := a.State, a.State.Eval, a.req
 	s.UseRole()
-	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
 	s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable = req.modes.isolation, req.modes.readOnly, req.modes.deferrable
 	ec.TxnTime, ec.Settings.Now, ec.StmtTime, ec.UUIDTime = req.clock.txn, req.clock.txn, req.clock.statement, req.clock.uuid
 	ec.BackendPID = int32(req.pid)

@@ -206,7 +206,7 @@ func (g *Gateway) describeStatement(req *request, st *Statement, snapshot *catal
 	s, ec := g.State, g.State.Eval
 	*req = request{
 		login: login{s.Database, s.LoginUserID}, pid: s.Args.PID, fingerprint: snapshot.Fingerprint(s.Database), settings: s.Vars.Encoded(),
-		modes: modesOf(s), clock: clock{ec.TxnTime, ec.StmtTime, ec.UUIDTime},
+		modes: modesOf(s), clock: clock{ec.TxnTime, ec.StmtTime, ec.UUIDTime}, urgent: !ec.Turn.MayPause(s.Txn.HasLocks()),
 		text: st.Text, signature: footprintOf(st.Chosen).signature, analyze: st.Analysis != nil, declared: make([]declaredType, len(st.Declared)),
 	}
 	if len(st.Params) != len(st.Chosen.Params) || run.RowSize(st.Params)+int64(len(req.settings)+len(req.text)) > payloadBytesMax {

@@ -34,6 +34,8 @@ type request struct {
 	settings    []byte
 	modes       modes
 	clock       clock
+	// urgent means that the session defers its pauses (package priority).
+	urgent bool
 	// trace is the span of a traced statement, or zero.
 	trace kv.TraceParent
 
@@ -98,7 +100,7 @@ func (r *request) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.fingerprint, &r.signature)
 	c.Bytes(&r.settings)
 	c.String(&r.modes.isolation)
-	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze)
+	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze, &r.urgent)
 	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.uuid)
 	c.TraceParent(&r.trace)
 	c.String(&r.text)

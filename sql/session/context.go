@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn/temporary"
@@ -30,6 +31,8 @@ type Context struct {
 	parent context.Context
 	// store is the result of storeOf.
 	store *temporary.Store
+	// turn measures the statements.
+	turn *priority.Turn
 	// clock is the clock for timeouts.
 	clock *tick.Clock
 	// onCancel is called when a running statement is cancelled. It may be nil.
@@ -89,6 +92,7 @@ func (c *Context) Begin(timeout time.Duration, timeoutErr error) {
 
 // Finish ends the statement. Later cancel requests have no effect on it.
 func (c *Context) Finish() {
+	c.turn.End()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running = false
@@ -219,6 +223,9 @@ func (c *Context) Err() error {
 func (c *Context) Value(key any) any {
 	if span := c.span.Load(); span != nil && key == (kv.TraceSpanKey{}) {
 		return *span
+	}
+	if key == (priority.TurnKey{}) {
+		return c.turn
 	}
 	if key == (storeKey{}) {
 		return c.store

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -36,6 +37,8 @@ type Node struct {
 	// Memory is the node's memory for queries, and Temp its disk space for what does not fit. Sessions take their shares from them.
 	Memory *memory.Pool
 	Temp   *run.TempSpace
+	// Scheduler divides the processors. If it is nil, there are no priorities.
+	Scheduler *priority.Scheduler
 	// TempMemory is the memory for the rows of temporary tables. TempIDs has the IDs for temporary objects.
 	TempMemory temporary.Budget
 	TempIDs    *catalog.TempIDs
@@ -155,12 +158,19 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Clock,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
+	s.SetTurnOwner(func() (uint32, bool) { return args.PID, s.Txn.HasLocks() })
 	s.Temp.open(node, s.LoginUserID, s.LoseTemporary)
 	s.Ctx.store = s.Temp.store
 	s.Memory.open(node.Memory, s.LoginUserID)
 	s.Vars.Grow, s.reserveWrites = s.Memory.Retained.Grow, s.HoldInTxn
 	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Temporary: s.growTemporary, Memory: s.Memory.Pool}
 	return s, nil
+}
+
+// SetTurnOwner says on whose behalf the statements pause. It must be called before the session is used.
+func (s *State) SetTurnOwner(owner priority.Owner) {
+	s.Eval.Turn = s.Node.Scheduler.NewTurn(owner)
+	s.Ctx.turn = s.Eval.Turn
 }
 
 // Close releases the memory of the session.
@@ -214,9 +224,8 @@ func (s *State) BeginStatement() (now time.Time) {
 	}
 	s.Ctx.Begin(timeout, cause)
 	now = time.Now()
-	s.startStatementClock(now)
+	s.startStatement(now)
 	s.UseRole()
-	s.Temp.Space.SetLimit(s.Vars.TempLimitBytes)
 	return now
 }
 
@@ -325,13 +334,17 @@ func (s *State) startTransactionClock(t time.Time, inside bool) {
 // BeginUntimed starts a statement to which no timeout applies. The caller must call Ctx.Finish.
 func (s *State) BeginUntimed() {
 	s.Ctx.Begin(0, nil)
-	s.startStatementClock(time.Now())
+	s.startStatement(time.Now())
 }
 
-// startStatementClock sets the result of statement_timestamp() and restarts the measurement of the statement's processor time.
-func (s *State) startStatementClock(t time.Time) {
+// startStatement sets the result of statement_timestamp(), and applies the limits of the session.
+func (s *State) startStatement(t time.Time) {
 	ec := s.Eval
-	ec.StmtTime, ec.Turn = types.TimestampFromTime(ec.Clock.Date()), t
+	limits := &s.Vars.Limits
+	s.Temp.Space.SetLimit(limits.TempBytes)
+	s.Memory.Limit(limits.MemoryPercent, limits.RoleMemoryPercent)
+	ec.Turn.Begin(s.Ctx, t, limits.Low || limits.RoleLow)
+	ec.StmtTime = types.TimestampFromTime(ec.Clock.Date())
 	ec.Params, ec.Outer = nil, ec.Outer[:0]
 	ec.ForgetArrays()
 }

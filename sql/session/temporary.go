@@ -135,7 +135,7 @@ func besideIndexes(t *catalog.Table) (gaps []keys.Span) {
 
 // growTemporary implements types.Meter.Temporary. Deleted rows count until the end of their transaction.
 func (s *State) growTemporary(n int64) error {
-	if limit := s.Vars.TempLimitBytes; limit >= 0 && s.Temp.store.Committed().Bytes()+s.Temp.written+n > limit {
+	if limit := s.Vars.Limits.TempBytes; limit >= 0 && s.Temp.store.Committed().Bytes()+s.Temp.written+n > limit {
 		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "temporary table size exceeds temp_file_limit (%dkB)", limit>>10)
 	}
 	s.Temp.written += n

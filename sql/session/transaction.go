@@ -321,3 +321,6 @@ func (s *State) ResetTxn() {
 
 // Start sets the start of the transaction to the present.
 func (t *Txn) Start(c *hlc.Clock) { t.Started, t.Date = c.Time().Now(), c.Date() }
+
+// HasLocks reports whether the transaction has locked or written rows.
+func (t *Txn) HasLocks() bool { return t.KV != nil && !t.KV.Traceless() }

@@ -276,12 +276,20 @@ var effective = []Variable{
 	{Name: MaxPrepared, Kind: Integer, Context: Sighup, Cluster: true, Boot: "0", Max: PreparedUnlimited, Category: "Resource Usage / Memory", Desc: "Sets the maximum number of simultaneously prepared transactions."},
 	{Name: MaxSlotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: "Replication / Sending Servers", Desc: "Sets how far a replication slot may fall behind before it is lost."},
 	{Name: MaxSnapshotAge, Kind: Integer, Context: Sighup, Cluster: true, Unit: "s", Boot: "86400", Min: 1, Max: 1<<31 - 1, Category: catClient, Desc: "Sets how long an open transaction keeps the old versions that it can read."},
+	{Name: "spanlite.memory_share", Kind: Integer, Context: User, Boot: "100", Min: 1, Max: 100, Category: "Resource Usage / Memory", Desc: "Sets the percentage of a node's memory for queries that the session may use.",
+		apply: func(v *Values, s string) { v.Limits.MemoryPercent = atoi(s) }},
 	{Name: "spanlite.plan_seed", Kind: Integer, Context: User, Boot: "0", Max: 1<<31 - 1, Category: catPlanner, Desc: "Perturbs the estimates and costs of the optimizer, unless it is 0. This never changes a result.",
 		apply: func(v *Values, s string) { v.Planner.Seed, _ = strconv.ParseUint(s, 10, 64) }},
+	{Name: "spanlite.priority", Kind: Enum, Context: User, Boot: "normal", Values: []string{"normal", "low"}, Category: "Resource Usage / Kernel Resources", Desc: "Sets the priority of statements for the processors.",
+		apply: func(v *Values, s string) { v.Limits.Low = s == "low" }},
 	{Name: "spanlite.push_down", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables filtering and partial aggregation of rows on the leaseholders of their ranges.",
 		apply: func(v *Values, s string) { v.PushDown = s == "on" }},
 	{Name: "spanlite.remote_execution", Kind: Enum, Context: User, Boot: "on", Values: []string{"on", "off", "always"}, Category: catPlanner, Desc: "Lets statements and parts of plans run on the nodes that have their tables. This never changes a result.",
 		apply: func(v *Values, s string) { v.Planner.NoRemote, v.Planner.AlwaysRemote = s == "off", s == "always" }},
+	{Name: "spanlite.role_memory_share", Kind: Integer, Context: Superuser, Boot: "100", Min: 1, Max: 100, Category: "Resource Usage / Memory", Desc: "Sets the percentage of a node's memory for queries that all sessions of the role together may use.",
+		apply: func(v *Values, s string) { v.Limits.RoleMemoryPercent = atoi(s) }},
+	{Name: "spanlite.role_priority", Kind: Enum, Context: Superuser, Boot: "normal", Values: []string{"normal", "low"}, Category: "Resource Usage / Kernel Resources", Desc: "Sets the highest priority that spanlite.priority can choose.",
+		apply: func(v *Values, s string) { v.Limits.RoleLow = s == "low" }},
 	{Name: "spanlite.run_user_code", Kind: Bool, Context: Superuser, Boot: "on", Category: catClient, Desc: "Allows user-defined functions and the CHECK constraints of domains to run.",
 		apply: func(v *Values, s string) { v.NoUserCode = s == "off" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
@@ -302,7 +310,7 @@ var effective = []Variable{
 	{Name: "tcp_keepalives_interval", Kind: Integer, Context: User, Boot: "15", Unit: "s", Max: 32767, Category: catConnection, Desc: "Time between TCP keepalive retransmits.",
 		apply: func(v *Values, s string) { v.KeepAlive.Interval = time.Duration(atoi(s)) * time.Second }},
 	{Name: "temp_file_limit", Kind: Integer, Context: Superuser, Unit: "kB", Boot: "-1", Min: -1, Max: 2147483647, Category: "Resource Usage / Disk", Desc: "Limits the total size of all temporary files used by each process.",
-		apply: func(v *Values, s string) { v.TempLimitBytes = atoi(s) << 10 }},
+		apply: func(v *Values, s string) { v.Limits.TempBytes = atoi(s) << 10 }},
 	{Name: "TimeZone", Kind: String, Context: User, Boot: "UTC", Report: true, Category: catLocale, Desc: "Sets the time zone for displaying and interpreting time stamps.",
 		parse: parseTimeZone, apply: applyTimeZone},
 	{Name: "transaction_deferrable", Kind: Bool, Context: User, Boot: "off", NoReset: true, Category: catClient, Desc: "Whether to defer a read-only serializable transaction until it can be executed with no possible serialization failures."},
@@ -406,9 +414,8 @@ type Values struct {
 	SessionUser Role
 	// StatisticsTarget limits the size of the statistics that ANALYZE collects for each column.
 	StatisticsTarget int
-	// TempLimitBytes is temp_file_limit. A negative number means no limit.
-	TempLimitBytes int64
-	WorkMemBytes   int64
+	Limits           Limits
+	WorkMemBytes     int64
 }
 
 // KeepAlive contains the TCP keep-alive settings, by which the server detects dead clients. After Idle without data, it sends a
@@ -436,4 +443,14 @@ type Timeouts struct {
 type Staleness struct {
 	// Wanted is spanlite.max_staleness. Limit bounds it for roles that may not read the past.
 	Wanted, Limit time.Duration
+}
+
+// Limits has the settings for the resources of a session. Those of the role need a superuser. The stricter one of a pair applies.
+type Limits struct {
+	// TempBytes is temp_file_limit. A negative number means no limit.
+	TempBytes int64
+	// Low and RoleLow are true for low priority.
+	Low, RoleLow bool
+	// MemoryPercent and RoleMemoryPercent are parts of the node's memory for queries.
+	MemoryPercent, RoleMemoryPercent int64
 }

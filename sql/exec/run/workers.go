@@ -5,9 +5,8 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"time"
 
-	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -67,21 +66,17 @@ func (r *State) MayForkAnywhere() bool {
 }
 
 // MayGetWorker reports whether tasks are worthwhile. It is optimistic, because a task that no worker takes costs little.
-func (r *State) MayGetWorker() bool { return r.ForceParallel || IdleProcessors() >= 0 }
+func (r *State) MayGetWorker() bool { return r.ForceParallel || IdleProcessors(r.Eval.Turn) >= 0 }
 
 // IdleProcessors returns the number of processors minus the number of running and runnable goroutines. A negative result means
 // that goroutines wait for a processor. All work of the node counts, such as replication and compactions. The result is briefly
-// too low while a thread of the Go scheduler looks for work.
-func IdleProcessors() int {
-	processors, busy := expr.SchedulerLoad()
-	return min(processors, runtime.NumCPU()) - busy // the scheduler may have more processors than there are cores
-}
-
-// YieldWith makes the goroutine that uses ec yield the processor as the statement does.
-func (r *State) YieldWith(ec *expr.EvalContext) {
-	if !r.Eval.Turn.IsZero() {
-		ec.Turn, ec.Yielders = time.Now(), r.Eval.Yielders
+// too low while a thread of the Go scheduler looks for work. A crowded node has none for a turn with low priority.
+func IdleProcessors(turn *priority.Turn) int {
+	if !turn.MayHaveHelpers() {
+		return -1
 	}
+	processors, busy := priority.Load()
+	return min(processors, runtime.NumCPU()) - busy // the scheduler may have more processors than there are cores
 }
 
 // StartTask queues work that reads keys in [start, end), with results of about the given size. It returns nil if that is not
@@ -111,11 +106,11 @@ func (r *State) StartTask(start, end []byte, bytes int64, work func(ctx context.
 
 // startWorker starts a worker if a task waits and a processor is idle.
 func (r *State) startWorker() {
-	pool, force := r.workers, r.ForceParallel
+	pool, force, turn := r.workers, r.ForceParallel, r.Eval.Turn
 	pool.mu.Lock()
 	wanted := len(pool.mu.queue) > 0 && pool.mu.running < r.Workers
 	pool.mu.Unlock()
-	if !wanted || !force && IdleProcessors() <= 0 {
+	if !wanted || !turn.MayHaveHelpers() || !force && IdleProcessors(turn) <= 0 {
 		return
 	}
 	pool.mu.Lock()
@@ -125,7 +120,7 @@ func (r *State) startWorker() {
 		crowded := 0 // one sample can be wrong, see IdleProcessors
 		for task := pool.nextOrLeave(true); task != nil; task = pool.nextOrLeave(crowded < 2) {
 			task.run()
-			if force || IdleProcessors() >= 0 {
+			if force && turn.MayHaveHelpers() || IdleProcessors(turn) >= 0 {
 				crowded = 0
 			} else {
 				crowded++
@@ -197,6 +192,7 @@ func (r *State) FinishTask(task *Task) bool {
 		}
 		r.startWorker()
 		next.run()
+		r.Eval.Turn.GiveWay(r.Ctx)
 	}
 	if task.err != nil {
 		r.DropTask(task)

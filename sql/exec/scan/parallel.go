@@ -253,7 +253,7 @@ func (p *parallelScan) pieceScan() *remoteScan {
 			return nil
 		}
 	}
-	p.r.YieldWith(scan.run.Eval)
+	scan.run.Eval.Turn = p.r.Eval.Turn.Helper()
 	return scan
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/catalog/sequence"
@@ -54,6 +55,8 @@ type Config struct {
 	Memory func() Account
 	// JobMemory opens a share of this memory for a job. If it is nil, jobs are not limited.
 	JobMemory func() Share
+	// Scheduler slows down jobs on a busy node. It may be nil.
+	Scheduler *priority.Scheduler
 	// VectorBytes is the part of this memory that the graphs of vector indexes may use. They also need the node's Clock.
 	VectorBytes int64
 	Clock       *hlc.Clock

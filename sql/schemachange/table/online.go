@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -225,6 +226,7 @@ func (h onlineHost) Host(ctx context.Context, t *catalog.Table) backfill.Host {
 func (h onlineHost) Save(ctx context.Context) error { return h.e.Queue.Save(ctx, h.job) }
 
 func (h onlineHost) Run(ctx context.Context, t *catalog.Table, fn func(context.Context, catalog.Txn) error) (current bool, err error) {
+	defer h.e.Config.Scheduler.Rest(ctx, time.Now())
 	if h.memory != nil {
 		defer h.memory.Close()
 	}

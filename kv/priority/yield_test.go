@@ -1,4 +1,4 @@
-package expr
+package priority
 
 import (
 	"runtime"
@@ -13,7 +13,7 @@ import (
 func TestYielders(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 	const statements, rounds = 200, 1000
-	y := NewYielders()
+	y := NewScheduler(Config{})
 	var turns atomic.Int64
 	var stop atomic.Bool
 	var wg sync.WaitGroup
