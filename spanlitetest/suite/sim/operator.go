@@ -25,12 +25,13 @@ type releases struct {
 	final bool
 }
 
-// storeKeys encrypts the stores in two of five runs. Each restart of a node brings a new key, so faults hit the conversion of files. In
-// half of these runs, the stores are plain until the first restart.
+// storeKeys encrypts the stores in two of five runs. Each restart of a node brings a new key. In half
+// of these runs, the stores are plain until the first restart.
 func (r *run) storeKeys(node int) encryption.Source {
-	const keysMax = 20 // the key ring stays in one block, so its random size does not change a crash
-	n := min(int(r.starts[node-1].Load()), keysMax) - int(r.cfg.Seed%5)
-	if r.cfg.Seed%5 > 1 || n == 0 {
+	const keysMax = 20               // the key ring stays in one block, so its random size does not change a crash
+	mode := int(r.cfg.Seed % 23 % 5) // other inputs have the period 5
+	n := min(int(r.starts[node-1].Load()), keysMax) - mode
+	if mode > 1 || n == 0 {
 		return nil
 	}
 	var keys []encryption.Key
