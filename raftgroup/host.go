@@ -609,10 +609,17 @@ func (h *Host) acquire(ctx context.Context, sem chan struct{}) bool {
 }
 
 // WatchStore exchanges heartbeats with a store even if it has no group in common with this one. Users of the liveness payload
-// need this.
-func (h *Host) WatchStore(id StoreID) {
+// need this. A diskless store never has a group.
+func (h *Host) WatchStore(id StoreID, diskless bool) {
 	if h.liveness != nil && id != h.cfg.Store {
-		h.liveness.Peer(id)
+		h.liveness.Watch(id, diskless)
+	}
+}
+
+// ForgetStore calls storeliveness.Manager.Forget.
+func (h *Host) ForgetStore(id StoreID) {
+	if h.liveness != nil {
+		h.liveness.Forget(id)
 	}
 }
 

@@ -306,7 +306,7 @@ func (s *scenario) begin(stores, voters int) {
 			s.open(st, members)
 		}
 		for _, o := range s.stores {
-			st.host.WatchStore(o.id)
+			st.host.WatchStore(o.id, false)
 		}
 	}
 	quiet := s.quiet

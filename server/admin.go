@@ -69,7 +69,7 @@ func (a *admin) handleDrain(ctx context.Context, req nodeRequest) (NodeState, er
 	// The node counts itself out before it asks. Otherwise, two nodes that drain at once could each rely on the other.
 	a.drainRequests.Add(1)
 	defer a.drainRequests.Add(-1)
-	if len(a.registry.Nodes()) > 1 && !a.proc.draining.Load() {
+	if a.sharesData() && !a.proc.draining.Load() {
 		if err := a.checkStop(ctx, a.identity.Node); err != nil {
 			return NodeState{}, fmt.Errorf("%s cannot be drained: %w", a.identity.Node, err)
 		}
@@ -117,6 +117,9 @@ func (a *admin) handleDecommission(ctx context.Context, req decommissionRequest)
 	}
 	if rec.State == liveness.Decommissioned {
 		return a.nodeState(ctx, id)
+	}
+	if rec.Gateway {
+		return reply, fmt.Errorf("%s is a gateway node: stop it, and it leaves the cluster by itself", id)
 	}
 	if rec.State != liveness.Decommissioning {
 		if req.Begun {

@@ -150,6 +150,7 @@ func (c *cluster) registerCalls() {
 	handle(calls, callNodeStatus, noRequest(c.Nodes))
 	handle(calls, callRangeList, noRequest(c.listRanges))
 	handle(calls, callWithdrawal, c.witnesses.handleWithdrawal)
+	handle(calls, callRemoved, c.handleRemoved)
 	handle(calls, clock.Call, func(context.Context, none) (hlc.Stamp, error) { return c.clock.Stamp(), nil })
 	handle(calls, callSnapshot, func(context.Context, none) (held hlc.Timestamp, _ error) {
 		if g := c.proc.upper.gateway.Load(); g != nil {
@@ -212,6 +213,9 @@ func (g *gateway) registerCalls(d *diagnosis) {
 // handleInit makes this node the first one of a new cluster. It refuses this if the node, or one at its join addresses, already
 // belongs to a cluster.
 func (nw *network) handleInit(ctx context.Context, _ none) (string, error) {
+	if nw.proc.cfg.Gateway {
+		return "", errors.New("this is a gateway node: name a node with a store in --host")
+	}
 	select {
 	case <-nw.identified:
 		return "", ErrInitialised

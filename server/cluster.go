@@ -28,6 +28,9 @@ func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 	var list []NodeInfo
 	clocks := c.time.Status()
 	for _, s := range c.registry.Snapshot() {
+		if s.Gateway && s.State == liveness.Decommissioned {
+			continue
+		}
 		info := NodeInfo{
 			Node: s.Node, Addr: s.Addr, SQLAddr: s.SQLAddr, HTTPAddr: s.HTTPAddr, Locality: s.Locality.String(),
 			State: s.State.String(), Version: s.Version, Started: time.UnixMicro(s.StartedMicros).UTC(),
@@ -49,6 +52,9 @@ func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 			case liveness.Decommissioned:
 				info.Ranges = 0 // its last figure is older than the moves of its replicas
 			}
+		}
+		if s.Gateway && s.State == liveness.Live {
+			info.State, info.Used = "gateway", 0
 		}
 		list = append(list, info)
 	}
@@ -92,7 +98,7 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 	var mu sync.Mutex
 	figures := map[keys.RangeID]store.RangeInfo{}
 	var wg sync.WaitGroup
-	for _, s := range c.registry.Snapshot() {
+	for _, s := range c.registry.DataNodes() {
 		if !s.Alive {
 			continue
 		}

@@ -111,6 +111,8 @@ type Config struct {
 
 // Startup has the options that determine how a node treats its store at the start.
 type Startup struct {
+	// Gateway makes the node run SQL and store nothing (gatewaynode.go). It needs Join and no StoreDir.
+	Gateway bool
 	// ClusterName names a new cluster. The node refuses an existing cluster with another name. If it is empty, any name is accepted.
 	ClusterName string
 	// Fork turns this store and the copies at Join into the new cluster ClusterName. It has no effect if the store's cluster has this name.
@@ -186,6 +188,10 @@ type Simulation struct {
 	BeforeCommit sql.CommitHook
 	// Functions are additional built-in functions.
 	Functions []*expr.Function
+	hooks     testHooks
+}
+
+type testHooks struct {
 	// beforeAccount is called before a schema change or a vector index opens an account of memory, for tests. It may be nil.
 	beforeAccount func()
 	// disk replaces the size and the free space that the store sees, for tests. It may be nil.
@@ -309,6 +315,12 @@ func (c Config) Validate() error {
 	}
 	if c.ClusterName != "" && !clusterName.MatchString(c.ClusterName) {
 		return fmt.Errorf("--cluster-name=%s: want at most 63 letters, digits, dots, hyphens and underscores", c.ClusterName)
+	}
+	if c.Gateway && (len(c.Join) == 0 || c.ListenAddr == noSocket) {
+		return errors.New("--gateway needs --join, and a --listen-addr that the other nodes can reach")
+	}
+	if c.Gateway && (c.StoreDir != "" || c.Fork) {
+		return errors.New("a gateway node stores nothing, so --gateway excludes --store and --fork")
 	}
 	if c.Fork && c.ClusterName == "" {
 		return errors.New("--fork needs --cluster-name, the name of the new cluster")

@@ -85,6 +85,8 @@ var endPoints = map[string]audience{
 	"call catalog.verify":       administrators,
 	"call cluster.report":       administrators,
 	"call doctor.damage":        administrators,
+	"call jobs.wake":            administrators,
+	"call node.removed":         administrators,
 	"call doctor.farewell":      administrators,
 	"call doctor.findings":      administrators,
 	"call doctor.vitals":        administrators,

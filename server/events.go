@@ -96,7 +96,7 @@ func (l *logs) nameInLog(id keys.NodeID) {
 func (a *admin) startWatcher() {
 	p := a.proc
 	w := clusterwatch.New(clusterwatch.Config{
-		Self: a.identity.Node, Log: p.logs.loggers, Nodes: a.registry.Snapshot, Ranges: a.knownRanges, Policies: a.Policies,
+		Self: a.identity.Node, Log: p.logs.loggers, Nodes: a.registry.DataNodes, Ranges: a.knownRanges, Policies: a.Policies,
 		Placement: placement.Config{TimeUntilDead: p.cfg.TimeUntilStoreDead},
 		Ready:     p.ready.Load, Impaired: a.store.Host().Liveness().StoreImpaired, DiskFailed: a.farewells.has,
 		Behind: a.replicasBehind, Unfound: a.net.roster.Unfound,

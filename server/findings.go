@@ -264,7 +264,7 @@ func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 	for store, status := range c.time.Status() {
 		clocks[store] = new(doctor.Clock(status))
 	}
-	for _, s := range c.registry.Snapshot() {
+	for _, s := range c.registry.DataNodes() {
 		if s.State == liveness.Decommissioned {
 			continue
 		}
@@ -309,7 +309,7 @@ func callSick[Reply any](ctx context.Context, c *cluster, to keys.NodeID, name s
 // countStranded counts the ranges that have replicas only on nodes that are down.
 func (c *cluster) countStranded(ctx context.Context) (ranges int, err error) {
 	down := map[keys.NodeID]bool{}
-	for _, s := range c.registry.Snapshot() {
+	for _, s := range c.registry.DataNodes() {
 		down[s.Node] = s.Down
 	}
 	err = c.store.Directory(ctx, func(d *kv.RangeDescriptor) bool {

@@ -37,7 +37,7 @@ type folder struct {
 // folderOf returns the folder that a configuration names. Without one, the store is in memory.
 func folderOf(cfg *Config, log *slog.Logger) folder {
 	f := folder{fs: cfg.FS, dir: cmp.Or(cfg.StoreDir, "store"), log: log}
-	if f.fs == nil && cfg.StoreDir == "" {
+	if f.fs == nil && cfg.StoreDir == "" || cfg.Gateway {
 		f.fs = vfs.NewMem()
 	} else if f.fs == nil {
 		f.fs = diskFS

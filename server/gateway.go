@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/census"
 	"github.com/spanlite/spanlite/server/login"
@@ -88,7 +89,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Postgres: query.PostgresNames{}, Present: g.db.Present, Peers: g.schemaLocks, Placer: c, Logger: p.log,
 		GCTTL: p.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(p.cfg.ExtensionDir), Memory: p.schemaAccount,
 		Clock: c.clock, VectorBytes: p.cfg.SQLMemoryBytes / 2, JobMemory: p.jobMemory, Scheduler: p.scheduler,
-		Start: job.Start{Culprit: job.Culprit(p.cfg.LastCrash), PauseAll: p.cfg.PauseJobs},
+		Start: job.Start{Culprit: job.Culprit(p.cfg.LastCrash), PauseAll: p.cfg.PauseJobs, Gateway: p.cfg.Gateway},
 	})
 	g.jobs = g.newJobRunner()
 	g.backups = backupjob.Service{
@@ -97,7 +98,9 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
-	if p.sockets.listen != nil {
+	if p.cfg.Gateway { // agents would run its clients' statements on nodes with data
+		network.Leaseholder = func(keys.Span) (keys.NodeID, bool) { return c.identity.Node, true }
+	} else if p.sockets.listen != nil {
 		network.Exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
 	}
 	g.sql = sql.NewServer(sql.Config{
@@ -121,7 +124,10 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.registerCalls(d)
 	p.upper.gateway.Store(g)
 	c.net.service.ServeExchanges(g.sql.ServeExchange)
-	g.jobs.Serve(g.jobWorkers())
+	g.serveJobs()
+	if p.sockets.listen != nil {
+		p.spawn(g.sweepGatewayNodes)
+	}
 	if p.cfg.Time != nil {
 		g.followSkips()
 	}
@@ -149,8 +155,13 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	c.net.handleSchemaLocks(schemaLocks)
 	g.catalog, err = lease.Open(ctx, lease.Config{
 		DB: catalogDB, Node: c.identity.Node, Virtual: system.NewSchemas(g.clusterViews(d)...), Logger: p.log,
-		Alone:    c.alone,
-		Acquired: schemaLocks.Acquired, Witnesses: &c.witnesses,
+		Alone: c.alone, Witnesses: &c.witnesses,
+		Acquired: func(ctx context.Context, src *lease.Source) error {
+			if err := c.confirmMembership(ctx); err != nil {
+				return err
+			}
+			return schemaLocks.Acquired(ctx, src)
+		},
 	})
 	if err != nil {
 		// The node ends. Its transactions may be waiting for a quorum.

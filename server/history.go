@@ -26,14 +26,14 @@ func (g *gateway) recordHistory() {
 	}
 }
 
-// firstLiveNode reports whether this node hears no member of the cluster with a lower id.
+// firstLiveNode reports whether this node hears no node with data and a lower id. It is false on a gateway node.
 func (c *cluster) firstLiveNode() bool {
-	for _, s := range c.registry.Snapshot() {
+	for _, s := range c.registry.DataNodes() {
 		if s.Alive && s.State != liveness.Decommissioned && s.Node < c.identity.Node {
 			return false
 		}
 	}
-	return true
+	return !c.proc.cfg.Gateway
 }
 
 // nodeHistoryView returns spanlite_node_history.

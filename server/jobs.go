@@ -8,11 +8,30 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/changefeed"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 )
+
+// callWakeJobs makes a node look for new jobs.
+const callWakeJobs = "jobs.wake"
+
+// serveJobs runs jobs. A gateway node leaves them to the other nodes.
+func (g *gateway) serveJobs() {
+	handle(g.cluster.net.service, callWakeJobs, func(context.Context, none) (none, error) {
+		g.jobs.Wake()
+		return none{}, nil
+	})
+	if !g.proc.cfg.Gateway {
+		g.jobs.Serve(g.jobWorkers())
+		return
+	}
+	g.jobs.Forward(func(ctx context.Context) {
+		peer.Ask(ctx, g.cluster.peers, g.cluster.peers.LiveWithData(), peer.Timeout, callWakeJobs, none{}, func(keys.NodeID, none) {})
+	})
+}
 
 // jobWorkers returns the workers for all kinds of jobs, except for schema changes.
 func (g *gateway) jobWorkers() map[job.Kind]job.Worker {
@@ -48,8 +67,8 @@ func (c *cluster) seemsLive(node keys.NodeID) bool {
 
 // schemaAccount opens an account in the memory for queries.
 func (p *process) schemaAccount() change.Account {
-	if p.cfg.beforeAccount != nil {
-		p.cfg.beforeAccount()
+	if p.cfg.hooks.beforeAccount != nil {
+		p.cfg.hooks.beforeAccount()
 	}
 	return p.memory.NewAccount()
 }

@@ -55,6 +55,7 @@ func openNetwork(p *process, d *disk) *network {
 		clientCreds = newCallerCredentials(p.certs.nodeClient)
 	}
 	nw.scans = exec.NewRemoteScans(p.cfg.registry(), p.memory, p.log)
+	nw.scans.OnlyBounded = p.cfg.Gateway
 	nw.stranger = anonymousDialer(p.cfg.Network, clientCreds)
 	nw.roster = roster.New(roster.Config{FS: p.folder.fs, Dir: p.folder.dir, Join: p.sockets.joinAddrs(), Send: nw.stranger.CallAddr, Met: p.upper.met, Log: p.log})
 	nw.service = rpc.NewService(rpc.ServiceConfig{Clock: d.clock, Ticket: nw.roster.NodeTicket, Codec: nw.scans.Codec(), Starting: p.upper.errStarting})
@@ -123,7 +124,7 @@ func (nw *network) record() liveness.Record {
 	p := nw.proc
 	locality, _ := liveness.ParseLocality(p.cfg.Locality) // Config.Validate has checked it
 	r := liveness.Record{
-		Node: nw.identity.Node, Store: nw.identity.Store, Locality: locality, State: liveness.Live,
+		Node: nw.identity.Node, Store: nw.identity.Store, Locality: locality, State: liveness.Live, Gateway: p.cfg.Gateway,
 		Version: release, StartedMicros: nw.disk.clock.Physical(),
 	}
 	if p.sockets.listen != nil {

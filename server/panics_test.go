@@ -68,7 +68,7 @@ func TestPlantedPanics(t *testing.T) {
 	var join []string
 	for range 3 {
 		cfg := inMemory()
-		cfg.Join, cfg.Functions, cfg.beforeAccount = join, []*expr.Function{buggy, confused}, bug
+		cfg.Join, cfg.Functions, cfg.hooks.beforeAccount = join, []*expr.Function{buggy, confused}, bug
 		cfg.Logger = slog.New(slog.NewTextHandler(&log, &slog.HandlerOptions{Level: slog.LevelError}))
 		n := startNode(t, cfg)
 		join = []string{n.ListenAddr()}

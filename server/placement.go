@@ -155,7 +155,7 @@ func (c *cluster) checkDecommission(id keys.StoreID) error {
 // placementInput returns the configuration of placement and the stores, as this node sees them.
 func (c *cluster) placementInput() (placement.Config, []placement.Store) {
 	cfg := placement.Config{TimeUntilDead: c.proc.cfg.TimeUntilStoreDead}
-	return cfg, placement.StoresOf(c.registry.Snapshot(), cfg)
+	return cfg, placement.StoresOf(c.registry.DataNodes(), cfg)
 }
 
 // CheckPlacement implements schemachange.Placer.

@@ -45,7 +45,7 @@ func (a *admin) handleRebuild(ctx context.Context, req nodeRequest) (reply rebui
 		return reply, errors.New("name the damaged node, and ask another one (--host)")
 	}
 	live := map[keys.StoreID]bool{a.identity.Store: true}
-	for _, s := range a.registry.Snapshot() {
+	for _, s := range a.registry.DataNodes() {
 		switch {
 		case s.Node == req.Node && s.Alive:
 			return reply, fmt.Errorf("%s was heard a moment ago: stop it, and try again after some seconds", s.Node)

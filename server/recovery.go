@@ -65,6 +65,7 @@ func (c *cluster) handleRecoveryStart(_ context.Context, plan recovery.Plan) (no
 
 func (c *cluster) handleSurvey(context.Context, none) (sv survey, err error) {
 	sv.Nodes, sv.Tables = c.registry.Records(), c.namedTables()
+	sv.Nodes = slices.DeleteFunc(sv.Nodes, func(r liveness.Record) bool { return r.Gateway })
 	sv.Survivor, err = c.store.Survey()
 	return sv, err
 }
@@ -73,12 +74,17 @@ func (c *cluster) handleSurvey(context.Context, none) (sv survey, err error) {
 // a quorum of the old ranges, and serve obsolete data.
 func (c *cluster) watchForRecovery(ctx context.Context) {
 	for {
-		for _, s := range c.registry.Snapshot() {
+		for _, s := range c.registry.DataNodes() {
 			if s.Alive || s.State == liveness.Decommissioned {
 				continue
 			}
 			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, c.net.stranger.CallAddr, s.Addr, callRecoveryLast, none{})
-			if err == nil && last.Plan.Fork == nil && slices.Contains(last.Plan.From, c.identity.Cluster) && slices.Contains(last.Plan.Lost, c.identity.Node) {
+			switch {
+			case err != nil || last.Plan.Fork != nil || !slices.Contains(last.Plan.From, c.identity.Cluster):
+			case c.proc.cfg.Gateway:
+				c.proc.end(ErrRestart)
+				return
+			case slices.Contains(last.Plan.Lost, c.identity.Node):
 				c.proc.end(errLost)
 				return
 			}

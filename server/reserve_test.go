@@ -16,7 +16,7 @@ func TestJournalSparesReserve(t *testing.T) {
 	var available atomic.Int64
 	available.Store(1 << 30)
 	cfg := inMemory()
-	cfg.disk = func() (int64, int64) { return 2 << 30, available.Load() }
+	cfg.hooks.disk = func() (int64, int64) { return 2 << 30, available.Load() }
 	c := connectTo(t, ctx, startNode(t, cfg))
 	c.must(ctx, "CREATE TABLE t (k int PRIMARY KEY, v text); ALTER TABLE t REPLICA IDENTITY FULL; CREATE ROLE anybody")
 	c.must(ctx, "INSERT INTO t SELECT g, repeat('x', 50000) FROM generate_series(1, 5) g; CREATE TABLE probe ()")

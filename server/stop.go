@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/events"
 )
 
@@ -66,7 +67,7 @@ func (a *admin) drain(ctx context.Context) {
 		p.log.Warn("the drain has ended sessions with open transactions, which are rolled back; --drain-timeout gives them more time",
 			"connections", a.wire.Connections(), "cause", context.Cause(clientsCtx))
 	}
-	if a.alone() {
+	if !a.sharesData() {
 		return
 	}
 	leasesCtx, done := context.WithTimeout(ctx, leasesPatience)
@@ -93,6 +94,11 @@ func (c *cluster) watchPeers(ctx context.Context, cancel context.CancelCauseFunc
 
 // alone reports whether this is the only node of its cluster.
 func (c *cluster) alone() bool { return c.registry.Alone() }
+
+// sharesData reports whether this node and another one can have replicas.
+func (c *cluster) sharesData() bool {
+	return !c.proc.cfg.Gateway && len(c.peers.Others(func(s liveness.Status) bool { return !s.Gateway && s.State != liveness.Decommissioned })) > 0
+}
 
 // CutOff reports whether most replicas of range 1 cannot be reached. Nothing can be committed then.
 func (n *Node) CutOff() bool { return n.cluster != nil && n.cluster.cutOff() }
@@ -140,6 +146,9 @@ func (n *Node) stop() error {
 	}
 	if n.gateway != nil {
 		n.gateway.close()
+		if p.cfg.Gateway && !n.CutOff() {
+			n.admin.leave()
+		}
 	}
 	p.spawning.Lock()
 	p.cancel()

@@ -68,7 +68,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	c := &cluster{proc: p, disk: nw.disk, net: nw, identity: nw.identity, clock: nw.disk.clock, dialer: nw.dialer}
 	c.time = newSynchronizer(c)
 	c.registry, err = liveness.NewRegistry(liveness.Config{
-		Self: c.identity.Node, Clock: c.clock, Engine: c.disk.engine, Changed: c.nodesChanged, Heard: nw.roster.Heard,
+		Self: c.identity.Node, Clock: c.clock, Engine: c.disk.engine, Changed: c.nodesChanged, Removed: c.forget, Heard: nw.roster.Heard,
 	})
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	finder := &locks.Finder{Peers: c.peers, Local: p.upper.heldLocks, Spawn: p.spawn}
 	inMemory := p.cfg.StoreDir == "" || p.cfg.FS != nil
 	c.raftMetrics = new(raftgroup.Metrics)
-	disk := p.cfg.disk
+	disk := p.cfg.hooks.disk
 	if disk == nil && !inMemory {
 		disk = func() (capacity, available int64) { return diskSpace(p.folder.dir) }
 	}

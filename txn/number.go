@@ -35,7 +35,7 @@ func FirstNumber(ts hlc.Timestamp) Number {
 // half repeats as rarely as a random value.
 func numberAt(ts hlc.Timestamp, node keys.NodeID) Number {
 	first := FirstNumber(ts)
-	return first + (first>>32+Number(node))%nodeParts
+	return first + (first>>32+Number(node.Slot()))%nodeParts
 }
 
 // XID returns the lower half of the number.

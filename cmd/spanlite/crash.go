@@ -21,7 +21,7 @@ const crashBytesMax = 64 << 20
 // must not have written the log yet.
 func lastCrash(o *startOptions) []byte {
 	path := o.log.file
-	if path == "" {
+	if path == "" && !o.cfg.Gateway {
 		path = filepath.Join(o.cfg.StoreDir, crashFile)
 	}
 	// The log may be a pipe, on which Open would block.

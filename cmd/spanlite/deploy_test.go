@@ -216,7 +216,7 @@ func TestReleaseIsNamed(t *testing.T) {
 }
 
 func TestKubernetes(t *testing.T) {
-	const values = "tls.secretName=certs,backup.location=s3://bucket"
+	const values = "tls.secretName=certs,backup.location=s3://bucket,gateway.replicas=1"
 	objects := manifests(t, values)
 	set := objects["StatefulSet/spanlite"]
 	pod, job := set.container(), objects["Job/spanlite-init"].container()
@@ -233,15 +233,22 @@ func TestKubernetes(t *testing.T) {
 	if os.Geteuid() == 0 {
 		mode = 0o440 // the files of a secret belong to root and to the group of the pod
 	}
-	machines := newMachines(t, set.Spec.Replicas)
-	var nodes []*exec.Cmd
-	for i, m := range machines {
+	machines := newMachines(t, set.Spec.Replicas+1)
+	mount := func(m machine, config string) {
 		for _, name := range []string{"ca.crt", "node.crt", "node.key"} {
 			text, err := os.ReadFile(filepath.Join(secret, name))
 			require.NoError(t, err)
 			m.write(t, "/etc/spanlite/certs/"+name, string(text), mode)
 		}
-		m.write(t, "/etc/spanlite/config/spanlite.yaml", m.Replace(objects["ConfigMap/spanlite"].Data["spanlite.yaml"]), 0o644)
+		m.write(t, "/etc/spanlite/config/spanlite.yaml", m.Replace(objects[config].Data["spanlite.yaml"]), 0o644)
+	}
+	machines, gatewayMachine := machines[:set.Spec.Replicas], machines[set.Spec.Replicas]
+	gateway := objects["StatefulSet/spanlite-gw"].container()
+	mount(gatewayMachine, "ConfigMap/spanlite-gateway")
+	startInBackground(t, gateway.command(t, gatewayMachine))
+	var nodes []*exec.Cmd
+	for i, m := range machines {
+		mount(m, "ConfigMap/spanlite")
 		nodes = append(nodes, startPod(m, "REGION=eu", "ZONE="+[]string{"a", "b", ""}[i]))
 	}
 	for _, m := range machines {
@@ -261,6 +268,7 @@ func TestKubernetes(t *testing.T) {
 		return !slices.ContainsFunc(machines, func(m machine) bool { return !strings.Contains(string(out), m.nodes) })
 	})
 	require.Contains(t, succeed(t, admin, "node", "status"), "region=eu,zone=b")
+	await(t, "the gateway is ready", func() bool { return gateway.Readiness.succeeds(gatewayMachine) })
 
 	// The job for backups replaces its schedule only if the values change. A folder stands for the bucket.
 	schedule := func(values string) string {

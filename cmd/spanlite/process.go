@@ -173,7 +173,7 @@ func banner(node *server.Node, cfg server.Config) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n\n", server.Version())
 	fmt.Fprintf(&b, "node:    n%d of cluster %s (%s)\n", node.ID(), node.ClusterID(), node.ClusterName())
-	fmt.Fprintf(&b, "store:   %s\n", cfg.StoreDir)
+	fmt.Fprintf(&b, "store:   %s\n", cmp.Or(cfg.StoreDir, "none, because this is a gateway node"))
 	if cfg.Log.File != "" {
 		fmt.Fprintf(&b, "log:     %s\n", cfg.Log.File)
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"net"
 	"os"
@@ -25,6 +26,9 @@ func newStart() *cobra.Command {
 		Long: `Start a node. Without --join it is a cluster of its own, ready at once. With --join
 it waits until the cluster is initialised ('spanlite init', once) or joins the
 cluster that the named nodes belong to.
+
+With --gateway, the node runs SQL and stores nothing. Its sessions survive the end of
+any other node, and its own end costs only them.
 
 A copy of a store does not start beside its original. To make copies a cluster of their
 own, start each with --fork, a new --cluster-name, and a --join that names all copies.
@@ -61,12 +65,16 @@ type startOptions struct {
 // reloadable lists the flags that take effect without a restart (process.reload).
 var reloadable = []string{"drain-timeout", "drain-wait", "log-file-keep", "log-file-size", "log-level"}
 
+// storeFlags lists the flags that a gateway node refuses, besides those of server.Config.Validate.
+var storeFlags = []string{"cache", "no-row-cache", "range-max-bytes", "time-until-store-dead"}
+
 // addFlags declares the options of a node. Package config makes each of them a variable and a key of the file.
 func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	o.flags = f
 	cfg := &o.cfg
 	f.StringVar(&o.file, config.FileFlag, "", "YAML file with values for the other flags")
 	f.StringVar(&cfg.StoreDir, "store", "", "folder of the node's data; made if it does not exist")
+	f.BoolVar(&cfg.Gateway, "gateway", false, "run SQL and store nothing; needs --join instead of --store")
 	f.StringVar(&cfg.ListenAddr, "listen-addr", "127.0.0.1:"+server.DefaultListenPort, "where other nodes and administrators connect")
 	f.StringVar(&cfg.AdvertiseAddr, "advertise-addr", "", "address told to other nodes (default: --listen-addr)")
 	f.StringVar(&cfg.SQLAddr, "sql-addr", "127.0.0.1:"+server.DefaultSQLPort, "where SQL clients connect")
@@ -113,8 +121,13 @@ func (o *startOptions) resolve() error {
 	}
 	o.cfg.KeepHistory, o.cfg.Parts = true, allParts()
 	o.cfg.Log.File, o.cfg.Flags = o.log.file, config.Values(o.flags)
+	for _, name := range storeFlags {
+		if o.cfg.Gateway && config.Source(o.flags.Lookup(name)) != "" {
+			return fmt.Errorf("--%s has no effect on a gateway node", name)
+		}
+	}
 	switch {
-	case o.cfg.StoreDir == "":
+	case o.cfg.StoreDir == "" && !o.cfg.Gateway:
 		return errors.New("--store is missing: the folder that holds the node's data")
 	case o.joinToken != "" && (o.cfg.CertsDir == "" || o.join == ""):
 		return errors.New("--join-token needs --join and --certs-dir, the folder for the certificate")

@@ -39,6 +39,12 @@ type Key = []byte
 // NodeID identifies a node of the cluster. 0 means none. Ids are never reused.
 type NodeID uint32
 
+// NodeSlots is the maximum number of nodes in a cluster.
+const NodeSlots = 1 << 10
+
+// Slot returns a number below NodeSlots that no other node of the cluster has at the same time.
+func (n NodeID) Slot() uint32 { return uint32(n % NodeSlots) }
+
 // StoreID identifies a store of the cluster. 0 means none. Ids are never reused.
 type StoreID uint32
 

@@ -88,6 +88,8 @@ type Record struct {
 	Addr, SQLAddr, HTTPAddr string
 	Locality                Locality
 	State                   State
+	// Gateway says that the node takes no replicas, and leaves the cluster with its process.
+	Gateway bool
 	// Version is the program's version.
 	Version string
 	// StartedMicros is the time at which the process started, as Unix time in µs.
@@ -103,12 +105,17 @@ type Record struct {
 //	+---------+---------------------+----------------+
 const recordVersion = 1
 
+// gatewayBit is added to the state of a gateway node.
+const gatewayBit = 4
+
 // Encode appends the record's encoding to dst.
 func (r *Record) Encode(dst []byte) []byte {
 	dst = append(dst, recordVersion)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(r.Node))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(r.Store))
-	dst = append(dst, uint8(r.State))
+	if dst = append(dst, uint8(r.State)); r.Gateway {
+		dst[len(dst)-1] |= gatewayBit
+	}
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(r.StartedMicros))
 	for _, s := range []string{r.Addr, r.SQLAddr, r.HTTPAddr, r.Version} {
 		dst = appendString(dst, s)
@@ -126,7 +133,8 @@ func (r *Record) Decode(src []byte) error {
 	text := func() string { return string(d.Bytes()) }
 	d.Version(recordVersion, "node record")
 	*r = Record{Node: keys.NodeID(d.U32()), Store: keys.StoreID(d.U32())}
-	r.State, r.StartedMicros = State(d.Enum(uint8(Decommissioned), "state of a node")), d.I64()
+	state := d.Enum(uint8(Decommissioned)|gatewayBit, "state of a node")
+	r.State, r.Gateway, r.StartedMicros = State(state&^gatewayBit), state&gatewayBit != 0, d.I64()
 	r.Addr, r.SQLAddr, r.HTTPAddr, r.Version = text(), text(), text(), text()
 	for range d.Count(8) {
 		r.Locality = append(r.Locality, Tier{text(), text()})

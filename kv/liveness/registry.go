@@ -42,6 +42,8 @@ type Config struct {
 	RefreshInterval time.Duration
 	// Changed is called after records were added or changed. Only one goroutine at a time calls it. May be nil.
 	Changed func()
+	// Removed is called before Changed, for each node whose row is gone. May be nil.
+	Removed func(Record)
 	// Heard is called for each heartbeat, with its Gossip.Mark. May be nil.
 	Heard func(node keys.NodeID, mark uint64)
 }
@@ -161,6 +163,14 @@ func (r *Registry) SetState(ctx context.Context, s kv.Sender, n keys.NodeID, st 
 	return nil
 }
 
+// Remove deletes the record of a node.
+func (r *Registry) Remove(ctx context.Context, s kv.Sender, n keys.NodeID) error {
+	if err := s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpDelete, Key: NodeKey(n)}}}); err != nil {
+		return err
+	}
+	return r.Refresh(ctx, s)
+}
+
 // Seed adds the records of nodes that this one has found without range 1. It does not change known records.
 func (r *Registry) Seed(records []Record) {
 	v := r.view.Load()
@@ -252,6 +262,11 @@ func (r *Registry) merge(records []*Record, before *view) {
 	}
 	r.view.Store(next)
 	r.save(next, !sameAddresses(old, next))
+	for _, n := range slices.Sorted(maps.Keys(old.nodes)) {
+		if next.nodes[n] == nil {
+			r.forget(old.nodes[n])
+		}
+	}
 	if r.cfg.Changed != nil {
 		r.cfg.Changed()
 	}
@@ -261,6 +276,17 @@ func equalRecords(a, b *Record) bool {
 	x, y := *a, *b
 	x.Locality, y.Locality = nil, nil
 	return slices.Equal(a.Locality, b.Locality) && fmt.Sprint(x) == fmt.Sprint(y)
+}
+
+func (r *Registry) forget(rec *Record) {
+	r.mu.Lock()
+	delete(r.mu.seen, rec.Store)
+	delete(r.mu.known, rec.Store)
+	delete(r.mu.started, rec.Store)
+	r.mu.Unlock()
+	if r.cfg.Removed != nil {
+		r.cfg.Removed(*rec)
+	}
 }
 
 // sameAddresses reports whether two views have the same nodes with the same addresses.
@@ -449,6 +475,11 @@ func (r *Registry) Snapshot() []Status {
 		list = append(list, st)
 	}
 	return list
+}
+
+// DataNodes is like Snapshot without the gateway nodes.
+func (r *Registry) DataNodes() []Status {
+	return slices.DeleteFunc(r.Snapshot(), func(s Status) bool { return s.Gateway })
 }
 
 // Records returns the records of all nodes that the registry knows.

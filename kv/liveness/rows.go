@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,13 +37,19 @@ func Allocate(ctx context.Context, s kv.Sender, kind string, n int64) (first uin
 }
 
 // AllocateNode allocates the ids of a new node and of its store. It does this in one batch, so that both get the same number even if
-// several nodes join at once.
-func AllocateNode(ctx context.Context, s kv.Sender) (keys.NodeID, keys.StoreID, error) {
-	last, err := increment(ctx, s, 1, NodeIDs, StoreIDs)
-	if err != nil {
-		return 0, 0, err
+// several nodes join at once. It skips the ids whose slots are in use.
+func (r *Registry) AllocateNode(ctx context.Context, s kv.Sender) (keys.NodeID, keys.StoreID, error) {
+	nodes := r.Nodes()
+	for len(nodes) < keys.NodeSlots {
+		last, err := increment(ctx, s, 1, NodeIDs, StoreIDs)
+		if err != nil {
+			return 0, 0, err
+		}
+		if id := keys.NodeID(last[0].Result); !slices.ContainsFunc(nodes, func(n keys.NodeID) bool { return n.Slot() == id.Slot() }) {
+			return id, keys.StoreID(last[1].Result), nil
+		}
 	}
-	return keys.NodeID(last[0].Result), keys.StoreID(last[1].Result), nil
+	return 0, 0, fmt.Errorf("the cluster already has the maximum of %d nodes", keys.NodeSlots)
 }
 
 // increment adds n to the allocators of the kinds, and returns the operations with their results.
@@ -113,6 +120,15 @@ func scanPrefix(ctx context.Context, s kv.Sender, prefix string, fn func(name st
 		start = bytes.Clone(b.Ops[0].Resume)
 	}
 	return nil
+}
+
+// Confirm returns ErrUnknownNode if range 1 has no record of a node.
+func Confirm(ctx context.Context, s kv.Sender, n keys.NodeID) error {
+	rec, _, err := readNode(ctx, s, n)
+	if err == nil && rec == nil {
+		return fmt.Errorf("%s: %w", n, ErrUnknownNode)
+	}
+	return err
 }
 
 // readNode returns a node's record and its encoding, or nil if there is none.

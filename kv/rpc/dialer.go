@@ -393,6 +393,10 @@ func (d *Dialer) probe(now time.Time) {
 	waiting := slices.Collect(maps.Keys(d.mu.waiting))
 	d.mu.Unlock()
 	for _, c := range all {
+		if _, ok := d.cfg.Resolve(c.node); !ok {
+			d.forget(c)
+			continue
+		}
 		silent := d.silent(c.node)
 		c.watch(now, silent, silent && d.cfg.Impaired != nil && d.cfg.Impaired(c.node))
 	}
@@ -401,4 +405,12 @@ func (d *Dialer) probe(now time.Time) {
 			w.cancel(errSilent)
 		}
 	}
+}
+
+// forget closes the connection to a node that has left the cluster.
+func (d *Dialer) forget(c *conn) {
+	d.mu.Lock()
+	maps.DeleteFunc(d.mu.conns, func(_ connKey, other *conn) bool { return other == c })
+	d.mu.Unlock()
+	c.close(errSilent)
 }

@@ -93,7 +93,7 @@ func (s *Store) lookAgain(h *handle, r placement.Range) time.Duration {
 // stores returns the stores of the cluster for kv/placement. The figures of this store are current, and those of other stores are
 // from their last heartbeat.
 func (s *Store) stores() []placement.Store {
-	list := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
+	list := placement.StoresOf(s.cfg.Registry.DataNodes(), s.cfg.Placement)
 	for i := range list {
 		if list[i].Store == s.id.Store {
 			list[i].Load.CPU = s.loads.total()
@@ -244,7 +244,10 @@ func (s *Store) checkChange(h *handle, d *kv.RangeDescriptor, changes []replica.
 		if c.Type == raftgroup.AddVoter {
 			added = c.Store
 		}
-		for _, st := range stores {
+		for _, st := range s.cfg.Registry.Records() {
+			if st.Store == c.Store && st.Gateway {
+				return fmt.Errorf("%s is a gateway node and takes no replicas", st.Node)
+			}
 			if st.Store == c.Store && (st.State == liveness.Decommissioning || st.State == liveness.Decommissioned) {
 				return fmt.Errorf("%s is %s and takes no replicas", st.Node, st.State)
 			}

@@ -128,7 +128,8 @@ func (h *fakeHost) Close() error {
 func (h *fakeHost) Prepare(id keys.RangeID, _ keys.ReplicaID) error { h.net.log(id); return nil }
 func (h *fakeHost) RecordCommit(keys.RangeID)                       {}
 func (h *fakeHost) Logged() map[keys.RangeID]keys.ReplicaID         { return nil }
-func (h *fakeHost) WatchStore(keys.StoreID)                         {}
+func (h *fakeHost) ForgetStore(keys.StoreID)                        {}
+func (h *fakeHost) WatchStore(keys.StoreID, bool)                   {}
 func (h *fakeHost) LogBytes() int64                                 { return 0 }
 
 func (h *fakeHost) TruncateLog(bool) error { return nil }

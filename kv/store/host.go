@@ -23,7 +23,8 @@ type Host interface {
 
 // Liveness is what a Host knows about other stores.
 type Liveness interface {
-	WatchStore(id keys.StoreID)
+	WatchStore(id keys.StoreID, diskless bool)
+	ForgetStore(id keys.StoreID)
 	Beat()
 	Notify(to keys.StoreID)
 	StoreAlive(id keys.StoreID) bool

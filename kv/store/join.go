@@ -41,7 +41,7 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 	if name := s.id.ClusterName(); req.Name != "" && req.Name != name {
 		return nil, fmt.Errorf("the cluster is %q, not %q", name, req.Name)
 	}
-	node, st, err := liveness.AllocateNode(ctx, c.Sender)
+	node, st, err := s.cfg.Registry.AllocateNode(ctx, c.Sender)
 	if err != nil {
 		return nil, err
 	}

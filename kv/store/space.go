@@ -64,7 +64,7 @@ func (s *Store) watchSpace(ctx context.Context) {
 
 func (s *Store) findScarceSpace(capacity, available int64) {
 	scarce, any := scarceSpace{}, false
-	for _, st := range s.cfg.Registry.Snapshot() {
+	for _, st := range s.cfg.Registry.DataNodes() {
 		load := st.Load
 		if st.Store == s.id.Store {
 			load = liveness.Load{CapacityBytes: capacity, AvailableBytes: available}

@@ -486,7 +486,7 @@ func (s *Store) ClusterChanged() {
 	}
 	for _, n := range s.cfg.Registry.Snapshot() {
 		if n.Store != s.id.Store {
-			s.host.Liveness().WatchStore(n.Store)
+			s.host.Liveness().WatchStore(n.Store, n.Gateway)
 		}
 	}
 	s.table.each(func(id keys.RangeID, h *handle) bool {
@@ -519,7 +519,7 @@ func (s *Store) pulse(ctx context.Context) {
 		s.cfg.Engine.FlushForReaders(engine)
 		s.gossip.refresh(s, engine)
 		s.followPolicies()
-		now := placement.StoresOf(s.cfg.Registry.Snapshot(), s.cfg.Placement)
+		now := placement.StoresOf(s.cfg.Registry.DataNodes(), s.cfg.Placement)
 		switch {
 		case !sameHealth(last, now):
 			s.ClusterChanged()

@@ -130,6 +130,10 @@ func (s *Synchronizer) step() time.Duration {
 	var lag time.Duration
 	s.adjust(func(i *hlc.Interval) {
 		s.view = view
+		maps.DeleteFunc(s.peers, func(id keys.StoreID, p *peer) bool {
+			_, member := view.Regions[id]
+			return !member && i.At-p.arrived > silence
+		})
 		s.judgeDriftLocked(i)
 		began = s.keepTimeLocked(i, asked)
 		s.agreeOnWaitLocked(i)

@@ -137,6 +137,8 @@ type peerState struct {
 	// impaired means that the peer's last heartbeat said that it is impaired.
 	impaired bool
 	watched  bool
+	// diskless is the argument of Watch.
+	diskless bool
 
 	// arrived is the time at which the peer's last heartbeat arrived, by hlc.Clock.Elapsed. late has the delays of its heartbeats.
 	arrived int64
@@ -190,6 +192,21 @@ func (m *Manager) Peer(store keys.StoreID) *Peer {
 	return &p.Peer
 }
 
+// Watch makes this store send heartbeats to another one. A diskless store cannot take over leases.
+func (m *Manager) Watch(store keys.StoreID, diskless bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.peer(store)
+	p.watched, p.diskless = true, diskless
+}
+
+// Forget removes all state about a diskless store. No lease may depend on the support for it any more.
+func (m *Manager) Forget(store keys.StoreID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.mu.peers, store)
+}
+
 func (m *Manager) peer(store keys.StoreID) *peerState {
 	p := m.mu.peers[store]
 	if p == nil {
@@ -238,7 +255,7 @@ func (m *Manager) DiskDelays() map[keys.StoreID]time.Duration {
 	defer m.mu.Unlock()
 	delays := make(map[keys.StoreID]time.Duration)
 	for id, p := range m.mu.peers {
-		if p.supported && !p.impaired && p.report != nil {
+		if p.supported && !p.impaired && !p.diskless && p.report != nil {
 			delays[id] = p.report.DiskDelay
 		}
 	}
@@ -358,7 +375,7 @@ func (m *Manager) report() *Report {
 // are slow, moving leases would only make it worse.
 func (m *Manager) replaceableLocked(now hlc.Timestamp) bool {
 	for _, p := range m.mu.peers {
-		if p.watched && !p.impaired && p.lastHeard.Add(m.cfg.Duration) > now {
+		if p.watched && !p.diskless && !p.impaired && p.lastHeard.Add(m.cfg.Duration) > now {
 			return true
 		}
 	}
@@ -406,7 +423,7 @@ func (m *Manager) withdraw(stores []keys.StoreID, now hlc.Timestamp) {
 	for _, id := range stores {
 		p := m.mu.peers[id]
 		// A heartbeat may have extended the promise in the meantime.
-		if !p.given.withdrawing && now > p.given.until {
+		if p != nil && !p.given.withdrawing && now > p.given.until {
 			p.given.withdrawing = true
 			ended[id] = p.given.epoch
 		}
@@ -417,7 +434,7 @@ func (m *Manager) withdraw(stores []keys.StoreID, now hlc.Timestamp) {
 	}
 	m.mu.Lock()
 	for id, epoch := range ended {
-		if p := m.mu.peers[id]; p.given.epoch == epoch {
+		if p := m.mu.peers[id]; p != nil && p.given.epoch == epoch {
 			p.given.withdrawn = true
 		}
 	}

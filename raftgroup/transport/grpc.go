@@ -85,6 +85,8 @@ type peer struct {
 	mu     sync.Mutex
 	frame  []byte
 	signal chan struct{}
+	// forgotten makes the pump end at its next signal.
+	forgotten atomic.Bool
 	// timer calls wake for a frame of Patient messages. It is nil before the first one.
 	timer *time.Timer
 	// queued is len(frame). sending is the time at which the current frame was passed to gRPC, as Unix time in ns, or 0 if there
@@ -403,6 +405,10 @@ func (t *GRPC) pump(p *peer, to keys.StoreID, class Class) {
 		case <-t.ctx.Done():
 			return
 		}
+		if p.forgotten.Load() {
+			t.drop(to)
+			return
+		}
 		p.mu.Lock()
 		frame := p.frame
 		p.frame = spare[:0]
@@ -548,6 +554,20 @@ func (t *GRPC) conn(to keys.StoreID, class Class) (*grpc.ClientConn, error) {
 	}
 	t.conns[key] = &grpcConn{addr: addr, ticket: ticket, cc: cc}
 	return cc, nil
+}
+
+// Forget ends the goroutines and the connections for a store that has left the cluster.
+func (t *GRPC) Forget(to keys.StoreID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.heard, to)
+	for key, p := range t.peers {
+		if key.to == to {
+			delete(t.peers, key)
+			p.forgotten.Store(true)
+			p.wake()
+		}
+	}
 }
 
 // drop closes all connections to a store. The next use opens new ones.

@@ -153,7 +153,7 @@ func (b *Service) findForJob(ctx context.Context, run *job.Run, p Place) (*backu
 	if err == nil || !objectstore.IsFolder(p.URL) {
 		return loc, err
 	}
-	for _, other := range b.Peers.Live() {
+	for _, other := range b.Peers.LiveWithData() {
 		sees, _ := peer.CallWithin[bool](ctx, peer.Timeout, b.Peers.Send, other, CallSees, p)
 		if sees {
 			return nil, run.HandOver(ctx, other)

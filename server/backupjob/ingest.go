@@ -70,7 +70,7 @@ func (o backupOrigin) Spread(ctx context.Context, parts []clone.Part, tally *clo
 	}
 	nodes := []keys.NodeID{o.b.Peers.Self}
 	// A request without parts shows whether a node can read this moment. Its folder may be an old copy.
-	peer.Ask(ctx, o.b.Peers, o.b.Peers.Live(), peer.Timeout, CallIngest, ingestRequest{Place: o.place, At: o.snapshot.Time},
+	peer.Ask(ctx, o.b.Peers, o.b.Peers.LiveWithData(), peer.Timeout, CallIngest, ingestRequest{Place: o.place, At: o.snapshot.Time},
 		func(n keys.NodeID, _ ingestReply) { nodes = append(nodes, n) })
 	if len(nodes) > 1 {
 		o.b.prepareRange(ctx, keys.TablePrefix(nil, parts[len(parts)-1].Table+1), 0) // later tables stay where they are

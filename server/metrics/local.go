@@ -109,7 +109,7 @@ func (l Local) reportSQL(r *report) {
 }
 
 func (l Local) reportPeers(r *report) {
-	for _, s := range l.Nodes.Snapshot() {
+	for _, s := range l.Nodes.DataNodes() {
 		if node := s.Node.String(); s.State != liveness.Decommissioned {
 			r.gauge("node_live", "1 if this node receives heartbeats from the other node, otherwise 0.", oneIf(s.Alive), "node", node)
 		}

@@ -77,7 +77,7 @@ func (p Probed) reportRanges(_ context.Context, r *report) error {
 
 func (p Probed) reportFollowers(ctx context.Context, r *report) error {
 	lags, err := p.Store.FollowerLag(ctx)
-	for _, s := range p.Nodes.Snapshot() {
+	for _, s := range p.Nodes.DataNodes() {
 		if s.State == liveness.Decommissioned || s.Store == p.Store.Identity().Store {
 			continue
 		}

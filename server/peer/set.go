@@ -28,6 +28,11 @@ func (p *Set) Others(cond func(liveness.Status) bool) (nodes []keys.NodeID) {
 // Live returns the other nodes that are alive and not decommissioned.
 func (p *Set) Live() []keys.NodeID { return p.AddLive(nil) }
 
+// LiveWithData is like Live without the gateway nodes.
+func (p *Set) LiveWithData() []keys.NodeID {
+	return p.Others(func(s liveness.Status) bool { return s.Alive && s.State != liveness.Decommissioned && !s.Gateway })
+}
+
 // AddLive adds the other live nodes to a list.
 func (p *Set) AddLive(out []keys.NodeID) []keys.NodeID {
 	for _, s := range p.Registry.Snapshot() {
@@ -64,6 +69,12 @@ func (p *Set) StoreOf(id keys.NodeID) (keys.StoreID, error) {
 		return 0, fmt.Errorf("%s: %w", id, liveness.ErrUnknownNode)
 	}
 	return rec.Store, nil
+}
+
+// IsGone reports whether a node has no record, or is decommissioned.
+func (p *Set) IsGone(id keys.NodeID) bool {
+	rec, ok := p.Registry.Node(id)
+	return !ok || rec.State == liveness.Decommissioned
 }
 
 // IsDecommissioned reports whether a node is known to be decommissioned.

@@ -31,6 +31,8 @@ type Member struct {
 	// Earlier is the start that this node knew before other nodes reported later ones, or zero. A store must continue both, because
 	// those nodes may have known less. A meeting with the node clears it.
 	Earlier Start `json:"earlier,omitzero"`
+	// Gateway is liveness.Record.Gateway.
+	Gateway bool `json:"gateway,omitempty"`
 	// Running means that a heartbeat of this start has just arrived. Only cards have it.
 	Running bool `json:"running,omitempty"`
 }

@@ -256,7 +256,7 @@ func (r *Roster) meet(ctx context.Context, other *Card) error {
 	id, start := other.Identity, other.Starts[len(other.Starts)-1]
 	err := r.update(func(s *state) {
 		m := s.entry(id.Node, id.Store)
-		m.Addr, m.Earlier = other.Record.Addr, Start{} // mayMeet has checked Earlier
+		m.Addr, m.Gateway, m.Earlier = other.Record.Addr, other.Record.Gateway, Start{} // mayMeet has checked Earlier
 		if m.Start.Token != start.Token {
 			m.Start = Start{Number: start.Number, Token: start.Token}
 		}
@@ -288,6 +288,31 @@ func (r *Roster) learnLocked(s *state, theirs []Member) {
 		case t.Start.Token == m.Start.Token:
 			m.Start.Mark = max(m.Start.Mark, t.Start.Mark)
 		}
-		m.Addr = cmp.Or(m.Addr, t.Addr)
+		m.Addr, m.Gateway = cmp.Or(m.Addr, t.Addr), t.Gateway
 	}
+}
+
+// Prune removes the gateway nodes for which gone returns true, and revokes their tickets.
+func (r *Roster) Prune(ctx context.Context, gone func(keys.NodeID) bool) error {
+	if err := r.lock(ctx); err != nil {
+		return err
+	}
+	defer r.unlock()
+	for _, m := range r.Card().Members {
+		if !m.Gateway || m.Running || !gone(m.Node) {
+			continue
+		}
+		remove := func(s *state) {
+			s.Members = slices.DeleteFunc(s.Members, func(o Member) bool { return o.Node == m.Node })
+		}
+		if err := r.update(remove, func() { delete(r.contacts, m.Node) }); err != nil {
+			return err
+		}
+		old := r.tickets.Load()
+		next := &tickets{maps.Clone(old.nodes), maps.Clone(old.stores)}
+		delete(next.nodes, m.Node)
+		delete(next.stores, m.Store)
+		r.tickets.Store(next)
+	}
+	return nil
 }

@@ -73,6 +73,9 @@ func (r *Runner) newJob(ctx context.Context, spec Spec) (*Job, error) {
 
 // put writes the row of a job and its protection. protected is the timestamp that was protected before, or 0.
 func (r *Runner) put(ctx context.Context, txn catalog.Txn, protected hlc.Timestamp, j *Job) error {
+	if r.q.gateway && j.Node == r.q.node {
+		j.Node = 0 // any other node claims it
+	}
 	key := j.Key()
 	if j.Status.Ended() {
 		if err := txn.Delete(ctx, key); err != nil {

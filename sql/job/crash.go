@@ -27,6 +27,8 @@ type Start struct {
 	Culprit uint64
 	// PauseAll makes the process pause the jobs of other processes instead of continuing them.
 	PauseAll bool
+	// Gateway says that the process is a gateway node. It runs only the schema changes of its own sessions.
+	Gateway bool
 }
 
 // LabelCrashes makes the runtime print the labels of goroutines in the report of a crash.
@@ -67,6 +69,10 @@ func (q *Queue) takeOver(j *Job) {
 	inherited := j.Node != q.node || j.Process != q.process
 	j.Node, j.Process = q.node, q.process
 	if !inherited || !j.Kind.Pausable() || j.Status != Running {
+		return
+	}
+	if j.Flags&OfGateway != 0 && j.Kind.SchemaChange() {
+		j.Status = Cancelling // its expressions may have ended the gateway node
 		return
 	}
 	if j.ID == q.culprit.Load() {

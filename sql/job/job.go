@@ -158,6 +158,8 @@ const (
 	Unique Flags = 1 << iota
 	// Drop removes a constraint that is violated.
 	Drop
+	// OfGateway marks a job that a gateway node has created.
+	OfGateway
 )
 
 // The formats of rows. Schema changes have the first.

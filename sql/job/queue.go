@@ -44,9 +44,9 @@ type Queue struct {
 	db      catalog.DB
 	node    keys.NodeID
 	process uint64
-	// culprit and pauseAll are those of Start. culprit becomes 0 when its crash has been counted.
-	culprit  atomic.Uint64
-	pauseAll bool
+	// culprit, pauseAll and gateway are those of Start. culprit becomes 0 when its crash has been counted.
+	culprit           atomic.Uint64
+	pauseAll, gateway bool
 	// wake makes the Runner read the jobs.
 	wake chan struct{}
 
@@ -60,7 +60,7 @@ type Queue struct {
 // NewQueue returns the queue of a new process.
 func NewQueue(db catalog.DB, node keys.NodeID, start Start) *Queue {
 	q := &Queue{
-		db: db, node: node, process: uint64(db.Now()), pauseAll: start.PauseAll, wake: make(chan struct{}, 1),
+		db: db, node: node, process: uint64(db.Now()), pauseAll: start.PauseAll, gateway: start.Gateway, wake: make(chan struct{}, 1),
 		active: map[uint64]bool{}, attached: map[*catalog.Collection][]*Job{},
 	}
 	q.culprit.Store(start.Culprit)
@@ -78,6 +78,9 @@ func (q *Queue) New(ctx context.Context, kind Kind, spans ...keys.Span) (*Job, e
 		return nil, err
 	}
 	j := &Job{ID: uint64(id), Kind: kind, Node: q.node, Process: q.process, Created: q.db.Now(), Spans: spans, idSince: since}
+	if q.gateway {
+		j.Flags = OfGateway
+	}
 	q.activate(j.ID)
 	return j, nil
 }
@@ -178,10 +181,10 @@ func read(ctx context.Context, txn catalog.Txn, key keys.Key, lock kv.LockStreng
 	return Decode(key, value)
 }
 
-// Abandoned reports whether no process works on a job. live reports whether a node is alive.
+// Abandoned reports whether no process works on a job, and this one may claim it. live reports whether a node is alive.
 func (q *Queue) Abandoned(j *Job, live func(keys.NodeID) bool) bool {
 	if j.Node != q.node {
-		return !live(j.Node)
+		return !q.gateway && !live(j.Node)
 	}
 	if j.Process != q.process {
 		return true
@@ -207,7 +210,7 @@ func (q *Queue) works(id uint64) bool {
 func (q *Queue) SchemaChanges(ctx context.Context) ([]*Job, error) {
 	all, err := q.scan(ctx, unfinished)
 	own := slices.DeleteFunc(all, func(j *Job) bool { return !j.Kind.SchemaChange() })
-	if len(own) < len(all) {
+	if len(own) < len(all) && !q.gateway {
 		q.wakeRunner()
 	}
 	return own, err

@@ -179,6 +179,25 @@ func (r *Runner) Serve(workers map[Kind]Worker) {
 	})
 }
 
+// Forward replaces Serve on a gateway node. It calls wake when another node should call Wake.
+func (r *Runner) Forward(wake func(context.Context)) {
+	ctx, stop := context.WithCancel(context.Background())
+	r.stop = stop
+	r.wg.Go(func() {
+		for {
+			select {
+			case <-r.q.wake:
+				wake(ctx)
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+}
+
+// Wake makes the Runner look for new jobs now.
+func (r *Runner) Wake() { r.q.wakeRunner() }
+
 // Close stops the jobs of this node and waits for them. Another node continues them, or this node when it starts again.
 func (r *Runner) Close() {
 	r.stop()

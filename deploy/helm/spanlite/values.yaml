@@ -29,6 +29,17 @@ config:
   time-until-store-dead: 5m
   log-format: json
 
+# Nodes that run SQL and store nothing (docs/cluster.md). The service NAME-gateway leads to them.
+gateway:
+  replicas: 0
+  resources:
+    requests: {cpu: "1", memory: 4Gi}
+    limits: {memory: 4Gi}
+  # Like "config". If you have changed gc-ttl there, repeat it here.
+  config:
+    drain-wait: 5s
+    log-format: json
+
 # A stop takes at most drain-wait, drain-timeout (15 s) and another 20 s.
 terminationGracePeriodSeconds: 60
 

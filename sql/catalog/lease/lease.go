@@ -746,6 +746,21 @@ func (s *Source) Ended(ctx context.Context, node keys.NodeID) (is bool, err erro
 	return is, err
 }
 
+// Prune deletes the leases of the nodes for which gone returns true, if they have expired more than age ago. OthersLeasedAfter needs
+// them until then.
+func (s *Source) Prune(ctx context.Context, age time.Duration, gone func(keys.NodeID) bool) error {
+	var b kv.Batch
+	err := s.eachLease(ctx, func(h Holder, _ bool) {
+		if h.until.Add(age) < s.cfg.DB.Now() && gone(h.Node) {
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpDelete, Key: leaseKey(h.Node)})
+		}
+	})
+	if err != nil || len(b.Ops) == 0 {
+		return err
+	}
+	return s.cfg.DB.Send(ctx, &b)
+}
+
 // eachLease calls f for the lease of every node.
 func (s *Source) eachLease(ctx context.Context, f func(h Holder, ended bool)) error {
 	span := catalog.SystemSpan(catalog.SysLeases)

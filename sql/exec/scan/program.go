@@ -61,26 +61,30 @@ func (r *State) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate
 		w.Int(o)
 		w.Bool(n.Unread == nil || !n.Unread[i])
 	}
-	w.Exprs(r.bind(conds))
+	sent := r.bind(conds)
+	w.Exprs(sent)
 	w.Bool(agg != nil)
 	if agg != nil {
-		w.Exprs(r.bind(agg.Keys))
+		sent = append(sent, r.bind(agg.Keys)...)
+		w.Exprs(sent[len(conds):])
 		w.Int(len(agg.Aggs))
 		for i := range agg.Aggs {
 			a := &agg.Aggs[i]
 			call := *a.Call
 			call.Args = r.bind(a.Call.Args)
+			sent = append(sent, &call)
 			w.Call(&call)
 			w.Bool(a.Filter != nil)
 			if a.Filter != nil {
-				w.Expr(r.bindOne(a.Filter))
+				sent = append(sent, r.bindOne(a.Filter))
+				w.Expr(sent[len(sent)-1])
 			}
 		}
 	}
 	if agg == nil && top.Limit > 0 {
 		encodeTopN(w, top)
 	}
-	if !w.OK {
+	if !w.OK || r.remote.OnlyBounded && (len(w.Buf) > boundedBytesMax || !isBounded(sent)) {
 		return nil
 	}
 	return &pushdown{program: w.Buf, local: r.remote}

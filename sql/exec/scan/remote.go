@@ -70,10 +70,12 @@ const groupingTrial = 8 * types.BatchSize
 
 // RemoteScans runs the programs of scans at the leaseholder.
 type RemoteScans struct {
-	Registry   *expr.Registry
-	memory     *memory.Pool
-	log        *slog.Logger
-	newGrouper func(*run.State, *plan.PAggregate) Grouper
+	Registry *expr.Registry
+	// OnlyBounded keeps the scans of this node from sending programs that could need much memory (bounded.go).
+	OnlyBounded bool
+	memory      *memory.Pool
+	log         *slog.Logger
+	newGrouper  func(*run.State, *plan.PAggregate) Grouper
 }
 
 // NewRemoteScans returns a RemoteScans that accounts for its memory in the given pool.

@@ -206,7 +206,7 @@ func newJob(x *change.Txn, kind job.Kind, t *catalog.Table, object catalog.ID, f
 	if err != nil {
 		return nil, err
 	}
-	j.Table, j.Object, j.Flags = t.ID, object, flags
+	j.Table, j.Object, j.Flags = t.ID, object, j.Flags|flags
 	return j, nil
 }
 

@@ -21,6 +21,8 @@ spec:
     - "*.{{ $name }}-nodes"
     - {{ $name }}
     - {{ $name }}.{{ .Release.Namespace }}.svc
+    - {{ $name }}-gateway
+    - {{ $name }}-gateway.{{ .Release.Namespace }}.svc
     - localhost
     {{- range .Values.tls.dnsNames }}
     - {{ quote . }}

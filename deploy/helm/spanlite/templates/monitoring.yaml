@@ -8,7 +8,7 @@ metadata:
   labels: {{ toJson $labels }}
 spec:
   selector:
-    matchLabels: {{- include "spanlite.nodeLabels" . | nindent 6 }}
+    matchLabels: {{- include "spanlite.memberLabels" . | nindent 6 }}
   podMetricsEndpoints:
     - port: http
       scheme: https

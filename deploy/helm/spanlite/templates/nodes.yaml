@@ -12,12 +12,8 @@ metadata:
   name: {{ $name }}
   labels: {{- include "spanlite.labels" . | nindent 4 }}
 data:
-  # Further nodes join through the first three, so more replicas need no restart.
   spanlite.yaml: |
-    join:
-    {{- range until (min 3 (int .Values.replicas) | int) }}
-      - {{ $name }}-{{ . }}.{{ $name }}-nodes:7433
-    {{- end }}
+    {{- include "spanlite.join" . | nindent 4 }}
     {{- with .Values.config }}
     {{- toYaml . | nindent 4 }}
     {{- end }}
@@ -73,33 +69,8 @@ spec:
             matchLabels: {{- include "spanlite.nodeLabels" . | nindent 14 }}
       containers:
         - name: spanlite
-          {{- include "spanlite.container" . | nindent 10 }}
-          # Kubernetes copies the zone of a machine to its pods since release 1.35. Before, the variables are empty.
-          command: [sh, -c, 'exec spanlite "$@" ${ZONE:+"--locality=${REGION:+region=$REGION,}zone=$ZONE"}', sh]
+          {{- include "spanlite.nodeContainer" . | nindent 10 }}
           args: [start, --config=/etc/spanlite/config/spanlite.yaml, "--advertise-addr=$(POD_NAME).{{ $name }}-nodes:7433"]
-          env:
-            - name: POD_NAME
-              valueFrom:
-                fieldRef: {fieldPath: metadata.name}
-            - name: REGION
-              valueFrom:
-                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/region']"}
-            - name: ZONE
-              valueFrom:
-                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
-            {{- if .Values.encryptionKeySecret }}
-            - {name: SPANLITE_ENCRYPTION_KEY_FILE, value: /etc/spanlite/certs/store.key}
-            {{- end }}
-            # As a variable, it also serves the commands of "kubectl exec".
-            - {name: SPANLITE_CERTS_DIR, value: /etc/spanlite/certs}
-          {{- with .Values.environmentSecret }}
-          envFrom:
-            - secretRef: {name: {{ quote . }}}
-          {{- end }}
-          ports:
-            - {name: sql, containerPort: 7432}
-            - {name: nodes, containerPort: 7433}
-            - {name: http, containerPort: 7480}
           # The next pod may stop when this node has caught up, or has replaced the replicas of its lost disk. This can take
           # hours. The readiness probe must not ask, because one node that is behind would then take all out of service.
           startupProbe:
@@ -107,18 +78,6 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 1000000
-          readinessProbe:
-            httpGet: {scheme: HTTPS, port: http, path: /health}
-            periodSeconds: 2
-            timeoutSeconds: 2
-            # This outlasts an election, during which all nodes can fail the probe.
-            failureThreshold: 4
-          # This probe does not depend on other nodes, because a restart would not bring a majority back.
-          livenessProbe:
-            httpGet: {scheme: HTTPS, port: http, path: "/health?live=1"}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/spanlite}

@@ -9,7 +9,7 @@ metadata:
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "spanlite.nodeLabels" . | nindent 4 }}
+  selector: {{- include "spanlite.memberLabels" . | nindent 4 }}
   ports:
     - {name: nodes, port: 7433, targetPort: nodes}
     - {name: http, port: 7480, targetPort: http}

@@ -57,6 +57,7 @@ var checkers = []checker{
 	{"decoding", suite + "testcluster", "TestDecodingUnderFaults", 2},
 	{"recovery", suite + "testcluster", "TestRecoverAtRandom", 2},
 	{"snapshots", suite + "testcluster", "TestCurrentSnapshot", 1},
+	{"gateway", suite + "testcluster", "TestGatewayNodeSurvivesOthers", 1},
 
 	{"model-executor", "sql/exec", "TestRandomQueries", 1},
 	{"model-catalog", "sql/catalog", "TestCollectionAgainstModel", 1},

@@ -1,0 +1,117 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/server/events"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
+)
+
+// This file has the membership of gateway nodes (Startup.Gateway).
+//
+// A gateway node is an ordinary node with an empty store in memory. So it needs no second mechanism for heartbeats, time, catalog leases or
+// locks. Each of its starts joins the cluster with a new id, and the other nodes must forget the old one:
+//
+//  1. At a stop, it marks itself as decommissioned. Nobody waits for it from then on.
+//  2. When it has been silent for gatewayPatience and has no catalog lease, one node deletes its record.
+//  3. Each node notices this in its registry, and frees its connections and its state (cluster.forget).
+//
+// The process may only have been paused or cut off. It then needs a new catalog lease before it can commit anything. It gets none
+// without its record (confirmMembership), and starts again as a new node (rejoinIfRemoved).
+
+const (
+	// gatewayPatience is longer than a catalog lease, and than the time for which the locks of a silent node last.
+	gatewayPatience      = 30 * time.Second
+	gatewaySweepInterval = 5 * time.Second
+)
+
+// leave ends the membership of a gateway node that has no sessions any more. After a failure, the others wait for gatewayPatience.
+func (a *admin) leave() {
+	ctx, cancel := context.WithTimeout(a.proc.ctx, peer.Timeout)
+	defer cancel()
+	if a.registry.SetState(ctx, a.dist, a.identity.Node, liveness.Decommissioned) == nil {
+		_ = a.tellNodes(ctx) // a node that does not answer reads the states later
+	}
+}
+
+// sweepGatewayNodes removes the gateway nodes that have ended, until ctx ends.
+func (g *gateway) sweepGatewayNodes(ctx context.Context) {
+	for kv.Sleep(ctx, tick.Until(gatewaySweepInterval)) == nil {
+		if g.proc.cfg.Gateway && g.catalog.Check() != nil {
+			g.cluster.rejoinIfRemoved(ctx)
+		}
+		err := errors.Join(g.removeSilentGatewayNodes(ctx), g.cluster.net.roster.Prune(ctx, g.cluster.peers.IsGone))
+		if err != nil && ctx.Err() == nil {
+			g.proc.log.Info("silent gateway nodes cannot be removed now; the node retries", "error", err)
+		}
+	}
+}
+
+func (g *gateway) removeSilentGatewayNodes(ctx context.Context) error {
+	c := g.cluster
+	silent := c.peers.Others(func(s liveness.Status) bool { return s.Gateway && s.Down && s.Silent > gatewayPatience })
+	if len(silent) == 0 || !c.firstLiveNode() {
+		return nil
+	}
+	holders, err := g.catalog.Holders(ctx)
+	if err != nil {
+		return err
+	}
+	for _, node := range silent {
+		if slices.ContainsFunc(holders, func(h lease.Holder) bool { return h.Node == node }) {
+			continue // it still reaches other nodes
+		}
+		stopped := c.peers.IsDecommissioned(node)
+		if err := c.registry.Remove(ctx, c.dist, node); err != nil {
+			return err
+		}
+		if !stopped {
+			g.proc.log.Warn(fmt.Sprintf("the gateway node %s has not answered for %s, and is removed from the cluster", node, gatewayPatience),
+				events.About(events.Node, node))
+		}
+	}
+	return g.catalog.Prune(ctx, g.proc.cfg.GCTTL, c.peers.IsGone)
+}
+
+// forget implements liveness.Config.Removed.
+func (c *cluster) forget(rec liveness.Record) {
+	if rec.Gateway {
+		c.store.Host().Liveness().ForgetStore(rec.Store)
+		c.net.transport.Forget(rec.Store)
+	}
+}
+
+// callRemoved asks whether the record of a node is gone: keys.NodeID -> bool.
+const callRemoved = "node.removed"
+
+func (c *cluster) handleRemoved(ctx context.Context, node keys.NodeID) (bool, error) {
+	return errors.Is(liveness.Confirm(ctx, c.dist, node), liveness.ErrUnknownNode), nil
+}
+
+// rejoinIfRemoved restarts this gateway node if its record is gone. It calls addresses, because the others no longer serve its batches.
+func (c *cluster) rejoinIfRemoved(ctx context.Context) {
+	for _, s := range c.registry.DataNodes() {
+		if removed, _ := peer.CallWithin[bool](ctx, peer.Timeout, c.dialer.CallAddr, s.Addr, callRemoved, c.identity.Node); removed {
+			c.proc.log.Warn("the cluster has removed this gateway node after a long silence, so it ends its sessions and joins again")
+			c.proc.end(ErrRestart)
+			return
+		}
+	}
+}
+
+// confirmMembership returns an error if this is a gateway node whose record is gone.
+func (c *cluster) confirmMembership(ctx context.Context) error {
+	if !c.proc.cfg.Gateway {
+		return nil
+	}
+	return liveness.Confirm(ctx, c.dist, c.identity.Node)
+}

@@ -1,0 +1,166 @@
+package testcluster
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
+)
+
+// gatewayNode is the number of the gateway node in a cluster from withGatewayNode.
+const gatewayNode = 4
+
+// withGatewayNode returns three nodes with data and a gateway node, and a session on the latter.
+func withGatewayNode(t *testing.T, opts cluster.Options) (*cluster.Cluster, *Session) {
+	opts.Nodes, opts.Config = gatewayNode, func(node int, cfg *server.Config) { cfg.Gateway = node == gatewayNode }
+	c := cluster.New(t, opts)
+	return c, connect(t, c, gatewayNode)
+}
+
+// TestGatewayNodeSurvivesOthers stops and kills the other nodes in turn. No transaction at READ COMMITTED may fail.
+func TestGatewayNodeSurvivesOthers(t *testing.T) {
+	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
+		Simulate(t, func(t *testing.T) {
+			c, s := withGatewayNode(t, cluster.Options{Seed: seed})
+			exec(t, s, `CREATE TABLE account (id int PRIMARY KEY, n int); INSERT INTO account SELECT g, 0 FROM generate_series(0, 9) g;
+				CREATE TABLE entry (id serial PRIMARY KEY, account int REFERENCES account)`)
+			exec(t, s, "CREATE TEMP TABLE own AS SELECT 1; SELECT pg_advisory_lock(1)")
+			var stop atomic.Bool
+			var commits atomic.Int64
+			var clients errgroup.Group
+			for client := range uint64(4) {
+				s, rng := connect(t, c, gatewayNode), rand.New(rand.NewPCG(seed, client))
+				clients.Go(func() error {
+					for !stop.Load() {
+						id := rng.IntN(10)
+						for _, text := range []string{
+							"BEGIN ISOLATION LEVEL READ COMMITTED", fmt.Sprint("UPDATE account SET n = n + 1 WHERE id = ", id),
+							fmt.Sprintf("INSERT INTO entry (account) VALUES (%d)", id), "COMMIT",
+						} {
+							if _, err := s.Exec(t.Context(), text); err != nil {
+								s.Close(t.Context())
+								return fmt.Errorf("%s: %w", text, err)
+							}
+							time.Sleep(time.Duration(rng.IntN(40)) * time.Millisecond)
+						}
+						commits.Add(1)
+					}
+					return nil
+				})
+			}
+			drain := func(node int) {
+				require.NoError(t, c.Node(node).Drain(t.Context()))
+				require.NoError(t, c.Stop(node))
+			}
+			for _, end := range []func(node int){drain, c.Kill, c.PowerOff} {
+				for node := 1; node < gatewayNode; node++ {
+					end(node)
+					time.Sleep(time.Duration((seed+uint64(node))%4) * time.Second)
+					require.NoError(t, c.Restart(t.Context(), node))
+					time.Sleep(3 * time.Second)
+				}
+			}
+			stop.Store(true)
+			require.NoError(t, clients.Wait())
+			n := fmt.Sprint(commits.Load())
+			require.Equal(t, [][]string{{n, n, "1"}}, exec(t, s, "SELECT sum(n), (SELECT count(*) FROM entry), (TABLE own) FROM account"))
+			require.Equal(t, "f", exec(t, connect(t, c, 1), "SELECT pg_try_advisory_lock(1)")[0][0])
+			require.Zero(t, c.Node(gatewayNode).Store().Metrics().Ranges.Load())
+			soak.Count(t, int(commits.Load()), "commits")
+		})
+	})
+}
+
+// TestGatewayNodesLeaveNothing ends a gateway node in several ways while it holds locks.
+func TestGatewayNodesLeaveNothing(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := withGatewayNode(t, cluster.Options{})
+		s := connect(t, c, 2)
+		exec(t, s, "CREATE TABLE t AS SELECT 0 n")
+		require.ErrorContains(t, Admin(c, 1, func(a *server.AdminClient) error {
+			_, err := a.Move(t.Context(), 1, 3, gatewayNode)
+			return err
+		}), "takes no replicas")
+		churn := func(starts int) (goroutines int) {
+			for i := range starts {
+				exec(t, connect(t, c, gatewayNode), "BEGIN; UPDATE t SET n = 7; LOCK t")
+				[]func(int){c.Kill, c.PowerOff, func(node int) { require.NoError(t, c.Stop(node)) }}[i%3](gatewayNode)
+				began := time.Now()
+				require.NoError(t, c.Restart(t.Context(), gatewayNode))
+				require.Less(t, time.Since(began), 4*time.Second, "the start waits only for the catalog lease of the last process")
+				require.Less(t, durationOf(t, s, "ALTER TABLE t ALTER n SET DEFAULT 1; UPDATE t SET n = n"), 5*time.Second)
+			}
+			time.Sleep(time.Minute)
+			require.Equal(t, [][]string{{"live,live,live,gateway", "0"}}, exec(t, s, "SELECT string_agg(state, ',' ORDER BY node), (TABLE t) FROM spanlite_nodes"))
+			return runtime.NumGoroutine()
+		}
+		require.InDelta(t, churn(3), churn(12), 20)
+	})
+}
+
+// TestRemovedGatewayNode lets a gateway node return after the cluster has removed it.
+func TestRemovedGatewayNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		ended := make(chan error, 1)
+		c, s := withGatewayNode(t, cluster.Options{Fatal: func(_ int, err error) { ended <- err }})
+		exec(t, s, "CREATE TABLE t (n int)")
+		exec(t, s, "BEGIN; INSERT INTO t VALUES (1)")
+		c.Partition(gatewayNode)
+		time.Sleep(time.Minute)
+		c.Net.Heal()
+		for _, text := range []string{"COMMIT", "INSERT INTO t VALUES (2)"} {
+			_, err := s.Exec(t.Context(), text)
+			require.Error(t, err)
+		}
+		eventually(t, func() bool { return len(ended) > 0 })
+		require.ErrorIs(t, <-ended, server.ErrRestart)
+		require.Empty(t, exec(t, connect(t, c, 1), "TABLE t"))
+	})
+}
+
+// TestGatewayNodeKeepsItsWork checks which expressions reach the other nodes.
+func TestGatewayNodeKeepsItsWork(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := withGatewayNode(t, cluster.Options{})
+		exec(t, s, `CREATE TABLE t (id int PRIMARY KEY, name varchar(20), price numeric(10, 2), free numeric, at timestamp, doc jsonb);
+			INSERT INTO t SELECT g, 'n' || g % 3, g, g, '2020-01-01', '{}' FROM generate_series(1, 3000) g; ANALYZE t`)
+		for query, sent := range map[string]bool{
+			"SELECT name, count(*), sum(price * (1 - 0.1) * id), max(name) FROM t GROUP BY 1":           true,
+			"SELECT date_trunc('day', at), avg(id) FROM t WHERE name LIKE '%1' AND free > 0 GROUP BY 1": true,
+			"SELECT doc FROM t WHERE name IN ('a', 'b') OR id % 5000 = 0":                               true,
+			"SELECT id FROM t WHERE length(repeat(name, id)) = 0":                                       false,
+			"SELECT id FROM t WHERE name ~ 'a+b'":                                                       false,
+			"SELECT id FROM t WHERE price * 1e900 < 0":                                                  false,
+			"SELECT sum(free * free) FROM t":                                                            false,
+			"SELECT id FROM t WHERE 0 > id" + strings.Repeat(" + id", 150):                              false,
+		} {
+			plan := fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE "+query))
+			require.Equal(t, sent, !strings.Contains(plan, "Rows Moved: 3000]"), "%s: %s", query, plan)
+		}
+
+		// The other nodes undo an index instead of evaluating its expression.
+		other, writer := connect(t, c, 1), connect(t, c, 2)
+		exists := func() bool { return exec(t, other, "SELECT to_regclass('i')")[0][0] != "" }
+		exec(t, writer, "BEGIN; DELETE FROM t WHERE id = 1")
+		var build errgroup.Group
+		build.Go(func() error {
+			_, err := s.Exec(t.Context(), "CREATE INDEX CONCURRENTLY i ON t (repeat(name, 2))")
+			return err
+		})
+		eventually(t, exists)
+		c.Kill(gatewayNode)
+		require.Error(t, build.Wait())
+		exec(t, writer, "COMMIT")
+		eventually(t, func() bool { return !exists() })
+	})
+}
