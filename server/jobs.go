@@ -37,6 +37,7 @@ func (g *gateway) serveJobs() {
 func (g *gateway) jobWorkers() map[job.Kind]job.Worker {
 	workers := g.backups.Workers()
 	workers[job.Changefeed], workers[job.Subscription] = g.changefeeds(), g.sql.SubscriptionWorker()
+	workers[job.Cron] = g.sql.CronWorker()
 	return workers
 }
 

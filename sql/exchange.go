@@ -78,7 +78,8 @@ func (s *Session) runRemotely(p *portal, rowsMax int64, x execution) (rest *plan
 		return nil, false, nil
 	}
 	st := s.remoteStatement(p.stmt.Text, p.ps, p.compiled, p.params)
-	st.Ends = x.endsTransaction(&s.state.Txn) && s.state.IsFirst() && s.srv.cfg.BeforeCommit.idle() && !s.notifications.Pending()
+	st.Ends = x.endsTransaction(&s.state.Txn) && s.state.IsFirst() && s.srv.cfg.BeforeCommit.idle() && s.state.Args.BeforeCommit == nil &&
+		!s.notifications.Pending()
 	out, err := s.remote.Run(&st)
 	if !out.Done || err != nil {
 		return out.Rest, false, err

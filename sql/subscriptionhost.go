@@ -49,7 +49,7 @@ var applySettings = []session.Setting{
 	{Name: "DateStyle", Value: "ISO"}, {Name: "IntervalStyle", Value: "postgres"},
 }
 
-// applyPIDs is the number of process IDs for the sessions of subscriptions. Those of clients are larger, because they begin with
+// applyPIDs is the number of process IDs for the sessions of jobs. Those of clients are larger, because they begin with
 // the number of their node.
 const applyPIDs = 1 << 21
 

@@ -470,6 +470,11 @@ func (b *block) prepareCommit() (err error) {
 	if err := b.finishJournal(); err != nil {
 		return err
 	}
+	if hook := b.state.Args.BeforeCommit; hook != nil && (b.state.Txn.KV.HasWrites() || b.notifications.Sends()) {
+		if err := hook(b.state.Ctx, b.state.Txn.Catalog.Txn()); err != nil {
+			return err
+		}
+	}
 	if err := b.advisory.CheckFence(); err != nil {
 		return err
 	}

@@ -69,6 +69,8 @@ func (b *block) prepareAs(gid string) error {
 		return errPrepareTemporary()
 	case b.advisory.HeldTwice():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE while holding both session-level and transaction-level locks on the same object")
+	case b.state.Args.BeforeCommit != nil:
+		return sqlstate.Unsupported("PREPARE TRANSACTION in scheduled SQL")
 	case b.state.Txn.AsOf != 0:
 		return sqlstate.Unsupported("PREPARE TRANSACTION with AS OF SYSTEM TIME")
 	}

@@ -6,10 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/robfig/cron/v3"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
@@ -20,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/job/crontab"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/utility"
 )
@@ -97,18 +96,13 @@ func (s *ScheduleJob) Store(p ScheduleProgress, state *job.State) {
 }
 
 // parseCron parses a cron expression. Its times are in UTC.
-func parseCron(text string) (cron.Schedule, error) {
-	times, err := cron.ParseStandard("TZ=UTC " + strings.TrimSpace(text))
-	if every, ok := strings.CutPrefix(strings.TrimSpace(text), "@every "); ok && err == nil {
-		if d, _ := time.ParseDuration(every); d < time.Second {
-			err = errors.New("the interval must be at least 1s")
-		}
-	}
+func parseCron(text string) (crontab.Schedule, error) {
+	times, err := crontab.Parse(text)
 	if err == nil && times.Next(time.Now()).IsZero() {
 		err = errors.New("no time matches it")
 	}
 	if err != nil {
-		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid cron expression %q: %v", text, err).
+		return times, sqlstate.New(sqlstate.InvalidParameterValue, "invalid cron expression %q: %v", text, err).
 			WithHint("Examples are '30 2 * * *', '@daily' and '@every 10m'.")
 	}
 	return times, nil

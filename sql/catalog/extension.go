@@ -20,7 +20,7 @@ type Extension struct {
 	Release string `d:"2"`
 	// Altered are the functions that statements have changed.
 	Altered []AlteredFunction `d:"85"`
-	// Script is nil for a bundled extension.
+	// Script is nil for a bundled extension without a script.
 	Script *ExtensionScript `d:"3"`
 }
 
@@ -84,10 +84,10 @@ func FindExtension(folder control.Folder, name string) (*control.Extension, erro
 		return folder.Read(name)
 	}
 	p := control.Properties{Comment: a.Comment, Requires: a.Requires, Superuser: true, Trusted: !a.Untrusted, Relocatable: true}
-	if IsBuiltinExtension(name) {
+	if IsBuiltinExtension(name) || a.Script != "" {
 		p.Relocatable, p.Schema = false, PgCatalogName
 	}
-	return control.Bundled(name, a.Release, a.Earlier, p), nil
+	return control.Bundled(name, a.Release, a.Earlier, a.Script, p), nil
 }
 
 // ExtensionNames returns the names that FindExtension knows, in order.
@@ -103,7 +103,7 @@ func ExtensionNames(folder control.Folder) ([]string, error) {
 // AvailableExtension is a bundled extension. Its fields are those of extension.Extension.
 type AvailableExtension struct {
 	Name, Release, Comment string
-	Earlier                string
+	Earlier, Script        string
 	Untrusted, Private     bool
 	Requires               []string
 	Views                  []string

@@ -15,6 +15,7 @@
 //     EvalContext.Step and Room (CONTRIBUTING.md, "Privileges and limits").
 //   - OperatorFunctions, ComparisonFunctions and SendFunction define functions that most extensions with a type need.
 //   - expr.EvalContext.Query runs SQL text for a function, as the calling role.
+//   - Extension.Script creates tables and functions in SQL. Package pgcron has one.
 //   - inverted.Class describes an operator class for GIN and GiST indexes.
 //   - vectorindex.Class describes one for indexes that find the nearest vectors.
 //   - language.Template describes a kind of dictionary for full-text search. Package unaccent has one.
@@ -49,6 +50,8 @@ type Extension struct {
 	Private bool
 	// Requires are the extensions that a database must have first.
 	Requires []string
+	// Script has statements that create further objects, such as tables. The extension is then in pg_catalog, and cannot be moved.
+	Script string
 
 	// Types are results of types.Define, types.DefineRow or types.DefineDomain.
 	Types []*types.T
@@ -91,7 +94,7 @@ func Register(extensions ...*Extension) {
 	for _, e := range extensions {
 		catalog.RegisterExtension(catalog.AvailableExtension{Name: e.Name, Release: e.Version, Earlier: e.Earlier, Comment: e.Comment,
 			Untrusted: e.Untrusted, Private: e.Private, Requires: e.Requires, Views: e.Views, Templates: e.Templates, Dictionaries: e.Dictionaries,
-			Objects: sync.OnceValue(e.objects)})
+			Script: e.Script, Objects: sync.OnceValue(e.objects)})
 		types.Register(e.Name, e.Types, e.Casts)
 		inverted.Register(e.Name, e.Classes)
 		vectorindex.Register(e.Name, e.VectorClasses)

@@ -134,11 +134,14 @@ const (
 	Changefeed Kind = 9
 	// Subscription applies the changes of a publisher.
 	Subscription Kind = 10
+	// Cron runs the scheduled SQL of a database.
+	Cron Kind = 12
 )
 
 var kindNames = map[Kind]string{
 	Clear: "clear dropped data", Guard: "guard", Index: "create index", Constraint: "validate constraint", Temp: "temporary schema",
 	Backup: "backup", Schedule: "schedule", Restore: "restore", Changefeed: "changefeed", Subscription: "subscription",
+	Cron: "cron",
 }
 
 // String returns the kind as spanlite_jobs shows it.

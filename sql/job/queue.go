@@ -33,6 +33,12 @@ func historyKey(id uint64) keys.Key {
 	return binary.BigEndian.AppendUint64(slices.Clone(historyPrefix), id)
 }
 
+// Scratch returns the keys in which a Worker can keep state that needs its own locks. The Worker must delete them.
+func (j *Job) Scratch() keys.Span {
+	start := binary.BigEndian.AppendUint64(keys.IndexPrefix(nil, catalog.SysJobs, 3), j.ID)
+	return keys.Span{Start: start, End: keys.PrefixEnd(start)}
+}
+
 // Put writes the row of a job in a transaction. This does not commit before the counter has covered the ID of the job.
 func Put(ctx context.Context, txn catalog.Txn, j *Job) error {
 	txn.CommitNotBefore(j.idSince)

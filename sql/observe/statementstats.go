@@ -337,6 +337,9 @@ func (r *Recorder) CountRetry(conflict error) {
 
 // BeginUtility returns the counters of a statement without a plan that begins now, or nil if it is not counted.
 func (r *Recorder) BeginUtility(st *parser.Statement) *Counter {
+	if r.state.Args.Maintenance {
+		return nil
+	}
 	switch st.AST.(type) {
 	case *ast.Prepare, *ast.Execute, *ast.Deallocate:
 		r.counter = nil // the executed statement is counted instead
@@ -347,8 +350,11 @@ func (r *Recorder) BeginUtility(st *parser.Statement) *Counter {
 	return r.begin(r.counterOf(int64(h.Sum64()), text))
 }
 
-// BeginPlan returns the counters of a statement with a plan that begins now. cached belongs to the plan, and saves the search.
+// BeginPlan returns the counters of a statement with a plan that begins now, or nil. cached belongs to the plan, and saves the search.
 func (r *Recorder) BeginPlan(text string, cached *atomic.Pointer[Counter]) *Counter {
+	if r.state.Args.Maintenance {
+		return nil
+	}
 	c := cached.Load()
 	if c == nil || c.removed.Load() {
 		c = r.counterOf(token.Fingerprint(text))

@@ -1,8 +1,10 @@
 package session
 
 import (
+	"context"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -32,6 +34,11 @@ type Args struct {
 	Agent bool
 	// Replication means that the session also accepts the commands of package replication.
 	Replication bool
+	// BuiltinSettings means that the session ignores the settings of the cluster, the database and the role.
+	BuiltinSettings bool
+	// BeforeCommit, if not nil, is called before each commit with writes. An error rolls the transaction back. Such a session
+	// cannot prepare a transaction.
+	BeforeCommit func(context.Context, catalog.Txn) error
 }
 
 // Column describes a column of a result.

@@ -112,6 +112,9 @@ func (vs *Variables) ReloadSettings() {
 }
 
 func (vs *Variables) storedSettings(list []catalog.Param, source string) {
+	if vs.state.Args.BuiltinSettings {
+		return
+	}
 	for _, p := range list {
 		if v, ok := settings.Lookup(p.Name); ok && v.Cluster {
 			continue // a setting of the cluster, not of sessions

@@ -129,6 +129,12 @@ func compareNames(a, b Variable) int {
 	return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name))
 }
 
+// OfTimeZone returns v as a variable whose values are the names of time zones.
+func OfTimeZone(v Variable) Variable {
+	v.Kind, v.parse = String, parseTimeZone
+	return v
+}
+
 // Register adds the variables of an extension. SHOW ALL does not list them, because not every database has the extension. Only
 // extension.Register calls it, while the program is initialised.
 func Register(variables []Variable) {

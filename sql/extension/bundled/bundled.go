@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/sql/extension/hstore"
 	"github.com/spanlite/spanlite/sql/extension/intarray"
 	"github.com/spanlite/spanlite/sql/extension/ltree"
+	"github.com/spanlite/spanlite/sql/extension/pgcron"
 	"github.com/spanlite/spanlite/sql/extension/pgcrypto"
 	"github.com/spanlite/spanlite/sql/extension/statstatements"
 	"github.com/spanlite/spanlite/sql/extension/systemrows"
@@ -39,6 +40,7 @@ var all = []*extension.Extension{
 	hstore.Extension,
 	intarray.Extension,
 	ltree.Extension,
+	pgcron.Extension,
 	pgcrypto.Extension,
 	statstatements.Extension,
 	systemrows.Extension,

@@ -30,8 +30,8 @@ type Extension struct {
 	Name, DefaultVersion string
 	// Properties are those of the main control file. At returns those of a version.
 	Properties
-	// dir has the scripts. It is empty for the result of Bundled.
-	dir string
+	// dir has the scripts. It is empty for the result of Bundled, which can have a script instead.
+	dir, script string
 	// next has the versions to which each version can be updated directly. installable are the versions with their own script.
 	next        map[string][]string
 	installable []string
@@ -44,18 +44,18 @@ type Properties struct {
 	Relocatable, Superuser, Trusted       bool
 }
 
-// Bundled describes an extension that is part of the program. It has one version and no scripts.
+// Bundled describes an extension that is part of the program. It has one version and at most one script.
 // earlier is another name of its version, or empty.
-func Bundled(name, version, earlier string, p Properties) *Extension {
-	e := &Extension{Name: name, DefaultVersion: version, Properties: p, next: map[string][]string{version: nil}, installable: []string{version}}
+func Bundled(name, version, earlier, script string, p Properties) *Extension {
+	e := &Extension{Name: name, DefaultVersion: version, Properties: p, script: script, next: map[string][]string{version: nil}, installable: []string{version}}
 	if earlier != "" {
 		e.next[earlier], e.installable = []string{version}, append(e.installable, earlier)
 	}
 	return e
 }
 
-// HasScripts reports whether the extension comes from a Folder.
-func (e *Extension) HasScripts() bool { return e.dir != "" }
+// HasScripts reports whether scripts install the extension.
+func (e *Extension) HasScripts() bool { return e.dir != "" || e.script != "" }
 
 // CheckName returns an error if a name cannot be part of the name of a file. what is "extension" or "version".
 func CheckName(what, name string) error {
@@ -143,7 +143,7 @@ func fileError(err error) error {
 // At returns the properties of a version.
 func (e *Extension) At(version string) (p Properties, err error) {
 	p = e.Properties
-	if e.HasScripts() {
+	if e.dir != "" {
 		_, err = p.read(filepath.Join(e.dir, e.Name+"--"+version+".control"), nil)
 	}
 	return p, err
@@ -243,6 +243,9 @@ func (e *Extension) Script(from, to string) (name string, content []byte, err er
 	name = e.Name + "--" + to + ".sql"
 	if from != "" {
 		name = e.Name + "--" + from + "--" + to + ".sql"
+	}
+	if e.dir == "" {
+		return name, []byte(e.script), nil
 	}
 	content, err = os.ReadFile(filepath.Join(e.dir, name))
 	return name, content, fileError(err)
