@@ -23,7 +23,8 @@ func newMigrate() *cobra.Command {
 		Long: `Move a database from PostgreSQL to Spanlite while its application runs.
 
 SOURCE is the URL of the database on PostgreSQL, and TARGET that of a new database
-on Spanlite. Both name a superuser. pg_dump and pg_dumpall 18 must be installed.
+on Spanlite. TARGET names a superuser. SOURCE can also name the owner of the database,
+if it may replicate. pg_dump and pg_dumpall 18 must be installed.
 
   spanlite migrate SOURCE TARGET --check   list what will differ; change nothing
   spanlite migrate SOURCE TARGET           copy, follow the changes, and compare
@@ -44,6 +45,7 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 a difference or an obstacle was f
 		migrate.Return: f.Bool("return", false, "after the comparison, make Spanlite read-only and PostgreSQL writable"),
 		migrate.Finish: f.Bool("finish", false, "end the migration; the application stays where it is"),
 	}
+	f.StringVar(&cfg.Statement, "execute", "", "change the schema of both sides with this statement")
 	f.BoolVar(&cfg.Accept, "accept", false, "continue despite the listed differences of roles, settings and schema, and trust the owners that they name")
 	f.BoolVar(&cfg.SkipChecksums, "skip-checksums", false, "do not compare the rows again, so that a switch begins sooner")
 	f.DurationVar(&cfg.PauseMax, "max-pause", 4*time.Second, "give up a switch that pauses the writes for longer")
@@ -56,9 +58,10 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 a difference or an obstacle was f
 		}
 		cfg.Source, cfg.Target = args[0], args[1]
 		action := migrate.Follow
+		actions[migrate.Execute] = new(f.Changed("execute"))
 		for a, chosen := range actions {
 			if *chosen && action != migrate.Follow {
-				return usageError{errors.New("want at most one of --check, --switch, --return and --finish")}
+				return usageError{errors.New("want at most one of --check, --switch, --return, --finish and --execute")}
 			} else if *chosen {
 				action = a
 			}

@@ -26,6 +26,9 @@ func (m *migration) checkServers(ctx context.Context) error {
 	if code(target.connect(ctx)) == undefinedDatabase {
 		target = cluster
 	}
+	if code(target.connect(ctx)) == insufficientPrivilege {
+		return fmt.Errorf("%s: the role %s is no superuser", target.name, target.config.User)
+	}
 	for _, s := range []*session{m.source.session, target} {
 		rows, err := s.query(ctx, "SELECT "+isSpanlite+", current_setting('is_superuser'), current_setting('server_version_num')")
 		switch {
@@ -33,7 +36,9 @@ func (m *migration) checkServers(ctx context.Context) error {
 			return err
 		case (rows[0][0] == "t") != (s == target):
 			return errors.New("SOURCE must be PostgreSQL and TARGET must be Spanlite, also with --return")
-		case rows[0][1] != "on":
+		case s.limited && number(rows[0][2]) < 160000:
+			return fmt.Errorf("%s: a role that is no superuser needs release 16 or later", s.name)
+		case rows[0][1] != "on" && !s.limited:
 			return fmt.Errorf("%s: the role %s is no superuser", s.name, s.config.User)
 		case number(rows[0][2]) < 150000:
 			return fmt.Errorf("%s: release 15 or later is needed", s.name)
@@ -42,12 +47,15 @@ func (m *migration) checkServers(ctx context.Context) error {
 	return nil
 }
 
-// sourceChecks are the findings that follow from the catalogs of the source. Each query returns the names for its text.
-var sourceChecks = []struct {
+// sourceCheck is a finding that follows from the catalogs of the source. The query returns the names for the text.
+type sourceCheck struct {
 	severity    severity
 	text, query string
-}{
-	{obstacle, "wal_level is %s. Run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL.",
+}
+
+var sourceChecks = []sourceCheck{
+	{obstacle, "wal_level is %s. Run ALTER SYSTEM SET wal_level = logical, and restart PostgreSQL. On RDS, set rds.logical_replication instead, " +
+		"and on Cloud SQL, cloudsql.logical_decoding.",
 		"SELECT setting FROM pg_settings WHERE name = 'wal_level' AND setting <> 'logical'"},
 	{obstacle, "The source is %s. Name the primary server.", "SELECT 'a standby' WHERE pg_is_in_recovery()"},
 	{obstacle, "The copy needs three free replication slots and senders. Raise %s, and restart PostgreSQL.",
@@ -74,6 +82,10 @@ var sourceChecks = []struct {
 		"SELECT indexrelid::regclass FROM pg_index JOIN pg_class c ON c.oid = indexrelid WHERE NOT indisvalid AND relkind = 'i'"},
 	{difference, "Spanlite has its own role %s, which is a superuser. It does not get the attributes, password, settings and members of this role.",
 		"SELECT rolname FROM pg_roles WHERE rolname = 'root' AND NOT rolsuper"},
+	{note, "The jobs of pg_cron are copied if they run in this database, and %s sees them. Changes of jobs after the switch do not return.",
+		"SELECT session_user WHERE " + hasCron},
+	{note, "The jobs of pg_cron are in the database %s, and are not copied. Schedule them on Spanlite after the switch.",
+		"SELECT setting FROM pg_settings WHERE name = 'cron.database_name' AND setting <> current_database()"},
 	{note, "Replication slots are not copied: %s. Their consumers must begin anew on Spanlite.",
 		"SELECT slot_name FROM pg_replication_slots WHERE database = current_database()"},
 	{note, "Spanlite has no tablespaces, so the objects in %s are stored like all others.",
@@ -92,17 +104,22 @@ var sourceChecks = []struct {
 
 const (
 	// superuserStreamQuery returns the reasons why the rights of the owners are not enough for PostgreSQL to apply changes.
-	superuserStreamQuery = `SELECT 'the table ' || oid::regclass || ' forces row-level security' FROM pg_class WHERE relrowsecurity AND relforcerowsecurity
+	superuserStreamQuery = `SELECT * FROM (
+		SELECT 'the table ' || oid::regclass || ' forces row-level security' FROM pg_class WHERE relrowsecurity AND relforcerowsecurity
 		UNION ALL SELECT 'the owner of ' || c.oid::regclass || ' may not use its schema' FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 			WHERE relkind = 'r' AND ` + ofApplication + ` AND NOT has_schema_privilege(relowner, n.oid, 'USAGE')
-		UNION ALL SELECT 'PostgreSQL has release 15' WHERE current_setting('server_version_num')::int < 160000`
+		UNION ALL SELECT 'PostgreSQL has release 15' WHERE current_setting('server_version_num')::int < 160000) reasons WHERE NOT ` + isLimited
 
 	otherEncodingQuery = "SELECT getdatabaseencoding() WHERE getdatabaseencoding() <> 'UTF8'"
 )
 
 // checkSource reports what the catalogs of the source show.
 func (m *migration) checkSource(ctx context.Context) error {
-	for _, c := range sourceChecks {
+	checks := sourceChecks
+	if m.source.limited {
+		checks = slices.Concat(limitedChecks, checks)
+	}
+	for _, c := range checks {
 		names, err := m.source.column(ctx, c.query)
 		if err != nil {
 			return err

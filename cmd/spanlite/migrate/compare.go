@@ -18,6 +18,9 @@ import (
 // compareDefinitions reports the differences between the dumps. alike is false if one of them concerns a table, and so the stream.
 func (m *migration) compareDefinitions(ctx context.Context) (alike bool, err error) {
 	m.out.status("comparing roles, settings and schema")
+	if err := m.findOmissions(ctx); err != nil {
+		return false, err
+	}
 	var source, target *dump
 	var dumps errgroup.Group
 	dumps.Go(func() (err error) { source, err = m.dump(ctx, m.source); return err })
@@ -37,6 +40,13 @@ func (m *migration) compareDefinitions(ctx context.Context) (alike bool, err err
 	for name := range maps.Keys(deferred) {
 		_, key, _ := strings.Cut(name, " ")
 		excused[key] = ""
+	}
+	for _, prefix := range []string{factSuspended, factUnchecked} {
+		keys, err := m.source.facts(ctx, prefix)
+		if err != nil {
+			return false, err
+		}
+		maps.Copy(excused, keys)
 	}
 	alike = true
 	for _, d := range compareDumps(source, target) {
@@ -75,6 +85,8 @@ func compareDumps(source, target *dump) (found []deviation) {
 		seen[d.key] = true
 		dev := deviation{definition: d, severity: difference}
 		switch {
+		case d.refusal != "":
+			dev.text = d.refusal + "."
 		case b == "":
 			dev.text = "only PostgreSQL has it."
 		case a == "":

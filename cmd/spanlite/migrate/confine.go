@@ -48,6 +48,9 @@ func (s *session) read(ctx context.Context, queries ...string) (values map[strin
 			s.close()
 		}
 	}()
+	if s.limited {
+		return s.pairs(ctx, unionAll(queries))
+	}
 	begin, rollback := "BEGIN", "ROLLBACK"
 	if s.inTransaction() {
 		begin, rollback = "SAVEPOINT confined", "ROLLBACK TO confined; RELEASE confined"
@@ -106,6 +109,13 @@ func (s *session) replaceRows(ctx context.Context, t table, from *session) (err 
 		}
 		writes, relations = writes+"; "+insert, relations+", "+staged
 	}
+	cleanUp := []string{"DROP VIEW " + subject + " CASCADE", "DROP TABLE IF EXISTS " + staged, "COMMIT", afterRefresh}
+	if s.limited {
+		if err := s.writeQuietly(ctx, []string{t.name}, func() error { return s.exec(ctx, writes) }); err != nil {
+			return err
+		}
+		return s.exec(ctx, cleanUp...)
+	}
 	const function, operation = own + ".write()", own + ".operation"
 	return s.exec(ctx,
 		"CREATE FUNCTION "+function+" RETURNS int BEGIN ATOMIC "+writes+"; SELECT 1; END",
@@ -114,9 +124,7 @@ func (s *session) replaceRows(ctx context.Context, t table, from *session) (err 
 		"CREATE MATERIALIZED VIEW "+operation+" AS SELECT "+function+" WITH NO DATA",
 		"ALTER MATERIALIZED VIEW "+operation+" OWNER TO "+owner,
 		"REFRESH MATERIALIZED VIEW "+operation,
-		"DROP VIEW "+subject+" CASCADE",
-		"DROP TABLE IF EXISTS "+staged,
-		"COMMIT", afterRefresh)
+		strings.Join(cleanUp, ";"))
 }
 
 // afterRefresh follows each REFRESH. The code of an owner can leave temporary types, which could hide those that later code uses.

@@ -10,7 +10,10 @@
 //	carry           sequences, large objects and some tables are in no stream, so the command copies those that differ (carry.go)
 //	compare         the dumps of both sides, and a checksum of each table (compare.go)
 //	switch          the sides exchange their parts; the return to PostgreSQL is the same procedure (switch.go, fence.go)
+//	alter           changes the schema of both sides, and guards that of Spanlite (alter.go)
 //	finish          removes all that the migration has added (finish.go)
+//
+// The role on PostgreSQL need not be a superuser (limited.go, relay.go).
 //
 // # State
 //

@@ -28,6 +28,8 @@ type definition struct {
 	sql  string
 	// roles are the roles that a statement of pg_dumpall concerns.
 	roles []string
+	// refusal says why the definition cannot be copied, if that is known beforehand.
+	refusal string
 }
 
 const (
@@ -36,6 +38,9 @@ const (
 	kindAboutRoles = "ABOUT ROLES"     // a membership, setting or comment
 	kindDatabase   = "ABOUT DATABASE"  // a setting, privilege or comment
 )
+
+// attributesKey begins the key of a definition of kindAttributes.
+const attributesKey = "attributes and password of role "
 
 // subject returns the role to which a definition gives a member, a setting or a comment, or "".
 func (d definition) subject() string {
@@ -108,12 +113,17 @@ func (m *migration) run(ctx context.Context, s *side, program string, args ...st
 }
 
 func (m *migration) dump(ctx context.Context, s *side) (*dump, error) {
-	roles, err := m.run(ctx, s, "pg_dumpall", "--no-password", "--encoding=UTF8", "--roles-only", "--database="+s.config.Database)
+	options := []string{"--no-password", "--encoding=UTF8", "--roles-only", "--database=" + s.config.Database}
+	if m.source.limited {
+		options = append(options, "--no-role-passwords")
+	}
+	roles, err := m.run(ctx, s, "pg_dumpall", options...)
 	if err != nil {
 		return nil, s.describe(err)
 	}
-	schema, err := m.run(ctx, s, "pg_dump", "--no-password", "--encoding=UTF8", "--schema-only", "--create", "--no-subscriptions", "--no-tablespaces",
-		"--no-table-access-method", "--exclude-schema="+own)
+	options = []string{"--no-password", "--encoding=UTF8", "--schema-only", "--create", "--no-subscriptions", "--no-tablespaces",
+		"--no-table-access-method", "--exclude-schema=" + own}
+	schema, err := m.run(ctx, s, "pg_dump", append(options, m.omitted.options...)...)
 	if err != nil {
 		return nil, s.describe(err)
 	}
@@ -121,9 +131,12 @@ func (m *migration) dump(ctx context.Context, s *side) (*dump, error) {
 		return nil, s.describe(errors.New("pg_dump needs standard_conforming_strings = on"))
 	}
 	d := parseDump(roles, schema, m.target.config.Database)
+	if d.withoutProviders(m.omitted.providers); s == m.source {
+		d.definitions = append(d.definitions, m.omitted.definitions...)
+	}
 	// pg_dump leaves out the tables of extensions, also those that no script creates. Their definitions only show that they exist.
 	members, err := s.relations(ctx, "c.relkind = 'r' AND "+ofExtension)
-	for _, name := range members {
+	for _, name := range slices.DeleteFunc(members, func(name string) bool { return slices.Contains(m.omitted.relations, name) }) {
 		d.definitions = append(d.definitions, definition{key: "table " + name + " of an extension", sql: "LOCK TABLE " + name + " IN ACCESS SHARE MODE"})
 	}
 	return d, err
@@ -189,7 +202,7 @@ var (
 	grantor       = regexp.MustCompile(` GRANTED BY ` + identifier + `$`)
 	databaseName  = regexp.MustCompile(`^(CREATE|ALTER|COMMENT ON|SECURITY LABEL FOR \S+ ON|(?:GRANT|REVOKE) [A-Z, ]+ ON|ALTER ROLE ` + identifier + ` IN) DATABASE ` + identifier)
 	// ownObject matches the first statement of a trigger or publication of the migration.
-	ownObject   = regexp.MustCompile(`^(CREATE TRIGGER|(CREATE|ALTER) PUBLICATION) ` + own + `( |$)`)
+	ownObject   = regexp.MustCompile(`^(CREATE TRIGGER|(CREATE|ALTER) PUBLICATION) ` + own + `( |$)|^CREATE EVENT TRIGGER ` + own)
 	createTable = regexp.MustCompile(`^CREATE (UNLOGGED )?TABLE `)
 	// sessionSetting matches the statements with which a dump sets up its session.
 	sessionSetting = regexp.MustCompile(`^(SET \w+ = |SELECT pg_catalog.set_config)`)
@@ -205,7 +218,7 @@ func parseDump(roles, schema, database string) *dump {
 			if strings.HasPrefix(sql, "CREATE") {
 				def.key, def.kind = "role "+parts[1], kindRole
 			} else if parts[2] != "" {
-				def.key, def.kind = "attributes and password of role "+parts[1], kindAttributes
+				def.key, def.kind = attributesKey+parts[1], kindAttributes
 			}
 		} else if parts := membership.FindStringSubmatch(sql); parts != nil {
 			def.roles = parts[1:]

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/quote"
@@ -21,8 +22,8 @@ const (
 	readOnlyQuery = `SELECT datname FROM pg_db_role_setting JOIN pg_database d ON d.oid = setdatabase
 		WHERE datname = current_database() AND setrole = 0 AND '` + readOnly + `=on' = ANY (setconfig)`
 
-	// open and closed are the bodies of the function. The first one gives each writer a weak lock, for awaitWriters.
-	open   = "PERFORM FROM " + own + ".state LIMIT 0; RETURN NULL"
+	// open and closed are the bodies of the function.
+	open   = "RETURN"
 	closed = "RAISE read_only_sql_transaction USING MESSAGE = 'cannot write to a database that follows another one', " +
 		"HINT = 'spanlite migrate has switched the application to the other server.'"
 
@@ -35,9 +36,13 @@ const (
 	isArmed = "EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgname = '" + own + "')"
 )
 
+// createCheckpoint creates the function of the triggers. It gives each writer a weak lock, for awaitWriters. It calls the fence only
+// afterwards, so a writer that awaitWriters has missed finds the new function.
+const createCheckpoint = "CREATE FUNCTION " + own + ".checkpoint() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' " +
+	"AS $$BEGIN PERFORM FROM " + own + ".state LIMIT 0; PERFORM " + own + ".fence(); RETURN NULL; END$$"
+
 func defineFence(body string) string {
-	return "CREATE OR REPLACE FUNCTION " + own + ".fence() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' AS $$BEGIN " +
-		body + "; END$$"
+	return "CREATE OR REPLACE FUNCTION " + own + ".fence() RETURNS void LANGUAGE plpgsql AS $$BEGIN " + body + "; END$$"
 }
 
 // armCarried gives the trigger to the follower's tables that no stream carries. A copy would overwrite a write to them. The other
@@ -45,15 +50,15 @@ func defineFence(body string) string {
 func (m *migration) armCarried(ctx context.Context) error {
 	names := make([]string, len(m.unstreamed))
 	for i, t := range m.unstreamed {
-		names[i] = quote.Literal(t.name)
+		names[i] = t.name
 	}
-	return m.arm(ctx, m.follower, "c.oid = ANY (ARRAY["+strings.Join(names, ", ")+"]::regclass[])")
+	return m.arm(ctx, m.follower, "c.oid = ANY ("+regclasses(names)+")")
 }
 
 // arm gives the trigger to the tables c of a side that meet a condition.
 func (m *migration) arm(ctx context.Context, s *side, condition string) error {
 	return m.eachTable(ctx, s, condition+" AND NOT "+isArmed, func(table string) string {
-		return "CREATE TRIGGER " + own + " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON " + table + " EXECUTE FUNCTION " + own + ".fence()"
+		return "CREATE TRIGGER " + own + " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON " + table + " EXECUTE FUNCTION " + own + ".checkpoint()"
 	})
 }
 
@@ -63,7 +68,7 @@ func (m *migration) disarm(ctx context.Context, s *side) error {
 
 // eachTable runs a statement for each table that meets a condition. It locks one table at a time.
 func (m *migration) eachTable(ctx context.Context, s *side, condition string, statement func(table string) string) error {
-	tables, err := s.relations(ctx, "c.relkind IN ('r', 'p') AND "+condition)
+	tables, err := s.relations(ctx, "c.relkind IN ('r', 'p') AND "+owned+" AND "+condition)
 	bar := progress{out: m.out, verb: "triggers on " + s.name}
 	for i, table := range tables {
 		bar.report(int64(i), int64(len(tables)))
@@ -97,19 +102,31 @@ func (s *side) moveFence(ctx context.Context, body string) error {
 }
 
 // endSessions ends the present sessions of the application, and waits until their transactions have committed or rolled back.
-func (s *side) endSessions(ctx context.Context) error {
-	pids, err := s.column(ctx, "SELECT pid "+applicationSessions)
+func (s *side) endSessions(ctx context.Context) (err error) {
+	var joins []string
+	if s.limited {
+		joins, err = s.column(ctx, "SELECT format('GRANT %I TO CURRENT_USER WITH INHERIT TRUE', rolname) FROM pg_roles r WHERE "+
+			connected+" AND "+joinable+" AND NOT "+endable)
+		if err != nil {
+			return err
+		}
+	}
+	// BEGIN takes in the earlier statements. It comes last, so that an error leaves no failed block.
+	asMember := func(query string) ([]string, error) {
+		return s.column(ctx, slices.Concat(joins, []string{query, "BEGIN", "ROLLBACK"})...)
+	}
+	pids, err := asMember("SELECT pid " + applicationSessions + " AND (NOT " + isLimited + " OR usesysid IN (SELECT r.oid FROM pg_roles r WHERE " + endable + "))")
 	if err != nil || pids == nil {
 		return err
 	}
 	return poll(ctx, func() (bool, error) {
-		left, err := s.column(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid IN ("+strings.Join(pids, ", ")+")")
+		left, err := asMember("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid IN (" + strings.Join(pids, ", ") + ")")
 		return left == nil, err
 	})
 }
 
 // awaitWriters waits for the transactions that have passed the open fence. endSessions can miss some, because Spanlite's
-// pg_stat_activity lacks the sessions of a node that is slow to answer.
+// pg_stat_activity lacks the sessions of a node that is slow to answer. A limited role may not end all sessions.
 func (s *side) awaitWriters(ctx context.Context) error {
 	return s.exec(ctx, "BEGIN", "LOCK TABLE "+own+".state", "COMMIT")
 }

@@ -35,6 +35,9 @@ func (m *migration) finish(ctx context.Context) error {
 			}
 		}
 	}
+	if err := inTurn(ctx, m.restoreKeys, m.validateKeys); err != nil {
+		return err
+	}
 	if err := m.source.exec(ctx, forget(factLeader)); err != nil {
 		return err
 	}

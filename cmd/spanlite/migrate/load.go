@@ -19,7 +19,7 @@ import (
 // which commits only if nothing stops the migration.
 func (m *migration) begin(ctx context.Context) error {
 	m.out.line("Checking the database %s.", m.source.config.Database)
-	if err := m.checkSource(ctx); err != nil {
+	if err := inTurn(ctx, m.checkSource, m.findOmissions); err != nil {
 		return err
 	}
 	source, err := m.dump(ctx, m.source)
@@ -89,7 +89,7 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 	if err != nil {
 		return err
 	}
-	if err := m.target.exec(ctx, "BEGIN", noUserCode, createOwnSchema, defineFence(open)); err != nil {
+	if err := m.target.exec(ctx, "BEGIN", noUserCode, m.target.createOwnSchema(), createGuard); err != nil {
 		return err
 	}
 	if accept, err := m.checkStrangers(ctx, nil); err != nil {
@@ -106,6 +106,11 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 	}
 	// A role of the source with one of these names is another role. Its members must not get the rights of the target's.
 	foreign, err := m.target.pairs(ctx, privilegedQuery)
+	if err != nil {
+		return err
+	}
+	// Each cluster has the role postgres from its start. It is in use once it has a password.
+	unused, err := m.target.value(ctx, "SELECT rolname FROM pg_authid WHERE rolname = 'postgres' AND rolpassword IS NULL")
 	if err != nil {
 		return err
 	}
@@ -126,8 +131,9 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		var refusal string
 		switch text, exists := present[d.key]; {
 		case text == wanted[d.key]:
-		// Each cluster has the role postgres from its start. It is in use once it has a password.
-		case exists && d.kind == kindAttributes && (d.roles[0] != "postgres" || strings.Contains(text, " PASSWORD ")):
+		case d.refusal != "":
+			refusal = d.refusal
+		case exists && d.kind == kindAttributes && d.roles[0] != unused:
 			refusal = "Spanlite already has this role, with other ones. They stay as they are"
 			foreign[d.roles[0]] = "yes"
 		case foreign[d.subject()] != "", strings.HasPrefix(d.sql, "GRANT ") && d.subject() != "postgres" && present["role "+d.subject()] != "":
@@ -148,6 +154,8 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 		if refusal != "" {
 			if d.kind == "TABLE" {
 				refusal += ". The table and its rows will be missing"
+			} else if d.kind == "EXTENSION" {
+				refusal += ". If it is the provider's, or the application does not use it, accept this"
 			}
 			m.report(difference, "%s: %s.", d.key, refusal)
 			err = m.target.exec(ctx, remember(factAccepted+d.key, ""))
@@ -171,6 +179,10 @@ var md5Password = regexp.MustCompile(` PASSWORD 'md5[0-9a-f]{32}'`)
 
 // create runs a definition. It returns the reason if the target cannot have it as it is.
 func (m *migration) create(ctx context.Context, d definition) (refusal string, err error) {
+	// The URL has the one password that a limited role knows.
+	if c := m.source.config; m.source.limited && d.kind == kindAttributes && d.roles[0] == quote.Ident(c.User) && c.Password != "" {
+		return m.try(ctx, d.sql+" PASSWORD "+quote.Literal(c.Password))
+	}
 	if d.kind != kindAttributes || !md5Password.MatchString(d.sql) {
 		return m.try(ctx, d.sql)
 	}
@@ -267,7 +279,7 @@ func settingValue(name, value string) string {
 func (m *migration) commitLoad(ctx context.Context) error {
 	if m.id == "" {
 		m.id = own + "_" + strings.ToLower(rand.Text()[:8])
-		err := m.source.exec(ctx, createOwnSchema, defineFence(open), "INSERT INTO "+own+".mark VALUES (1, '')",
+		err := m.source.exec(ctx, m.source.createOwnSchema(), "INSERT INTO "+own+".mark VALUES (1, '')",
 			remember(factID, m.id), remember(factLeader, m.source.name))
 		if err != nil {
 			return err

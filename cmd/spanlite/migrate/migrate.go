@@ -22,16 +22,20 @@ const (
 	Return
 	// Finish removes the migration from both sides.
 	Finish
+	// Execute changes the schema of both sides, and is then like Follow without checksums.
+	Execute
 )
 
 // Config describes a run.
 type Config struct {
-	// Source and Target are the URLs of the two databases. Both name a superuser.
+	// Source and Target are the URLs of the two databases. Target names a superuser.
 	Source, Target string
 	// SourceFromTarget and TargetFromSource are the connection strings of the subscriptions. If empty, they follow from the URLs.
 	SourceFromTarget, TargetFromSource string
 	// Programs is the folder with pg_dump and pg_dumpall. If empty, they are in PATH.
 	Programs string
+	// Statement is that of Execute.
+	Statement string
 	// Accept accepts the present differences of definitions for the rest of the migration.
 	Accept bool
 	// SkipChecksums leaves out the comparison of the streamed tables.
@@ -67,6 +71,10 @@ type migration struct {
 	stamp string
 	// action is what the run does.
 	action Action
+	// omitted is the result of findOmissions.
+	omitted omissions
+	// relayed means that the command carries the stream back.
+	relayed bool
 }
 
 // Run does an action. After any error, the same action can be run again.
@@ -81,6 +89,9 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 	}
 	defer m.source.close()
 	defer m.target.close()
+	if err := m.source.learnRights(ctx); err != nil {
+		return err
+	}
 	lock := m.source.another()
 	defer lock.close()
 	// The server needs a moment to notice that an earlier run was killed.
@@ -104,6 +115,14 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 	}
 	if action == Return && m.leader == nil {
 		return errors.New("no migration has begun, so there is nothing to return from")
+	}
+	if action == Execute {
+		if m.leader == nil {
+			return errors.New("no migration has begun, so run the statement on PostgreSQL")
+		}
+		if err := m.execute(ctx); err != nil {
+			return err
+		}
 	}
 	if m.leader == nil {
 		if err := m.begin(ctx); err != nil || action == Check {
@@ -129,6 +148,9 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 		}
 	}
 	m.out.line("The application writes to %s, and %s follows.", m.leader.name, m.follower.name)
+	if m.relays() {
+		m.out.line(relayAdvice)
+	}
 	if m.leader == m.source {
 		m.out.line("Run this command with --switch to move the application to Spanlite, or with --finish to end the migration.")
 	} else {
@@ -163,6 +185,10 @@ func (m *migration) resume(ctx context.Context) error {
 	}
 	if target == "" {
 		return errors.New("the source is part of a migration to another database; end that one with --finish")
+	}
+	position, err := m.source.fact(ctx, factRelayed)
+	if m.relayed = position != ""; err != nil {
+		return err
 	}
 	return m.readLeader(ctx)
 }
@@ -221,12 +247,19 @@ func (m *migration) follow(ctx context.Context) error {
 			return err
 		}
 	}
-	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.readCarried, m.updateCarried, m.runDeferred, m.refreshViews, m.compareRows)
+	if m.relays() { // a new table stops the comparison, but must not stop the stream
+		if err := m.catchUp(ctx); err != nil {
+			return err
+		}
+	}
+	return m.compare(ctx, m.subscribe, m.awaitCopy, m.catchUp, m.readCarried, m.updateCarried, m.runDeferred, m.refreshViews,
+		m.copyJobs, m.checkPasswords, m.compareRows)
 }
 
 // inspect only compares the sides.
 func (m *migration) inspect(ctx context.Context) error {
-	return m.compare(ctx, m.findTables, m.recheckStrangers, m.reportStrays, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated, m.compareRows)
+	return m.compare(ctx, m.findTables, m.recheckStrangers, m.reportStrays, m.awaitCopy, m.catchUp, m.readCarried, m.listOutdated,
+		m.checkPasswords, m.compareRows)
 }
 
 // compare compares the definitions, runs the steps, and gives the verdict. The steps need the stream, so they do not run if a table differs.
@@ -241,6 +274,9 @@ func (m *migration) compare(ctx context.Context, steps ...step) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if !alike {
+		m.out.line("Repeat each change of a table on the other side. --execute can do this if the statement has IF NOT EXISTS or IF EXISTS.")
 	}
 	if m.out.stoppers > 0 {
 		m.out.line("The sides differ in %s. Nothing has been switched.", count(m.out.stoppers, "point"))

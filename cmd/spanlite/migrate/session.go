@@ -50,6 +50,8 @@ type session struct {
 	conn   *pgconn.PgConn
 	// keepsSettings means that the session has the settings of the database, like one of the application.
 	keepsSettings bool
+	// limited means that the role is no superuser (limited.go).
+	limited bool
 }
 
 // side is the source or the target, with its main session.
@@ -79,7 +81,9 @@ func newSide(name, url string) (*side, error) {
 }
 
 // another returns a further session of the same side. The caller must close it.
-func (s *session) another() *session { return &session{name: s.name, config: s.config} }
+func (s *session) another() *session {
+	return &session{name: s.name, config: s.config, limited: s.limited}
+}
 
 // inDatabase is like another, for a different database.
 func (s *session) inDatabase(name string) *session {
@@ -178,8 +182,8 @@ func (s *session) pairs(ctx context.Context, statements ...string) (map[string]s
 }
 
 // politeWait is the longest time for which the command waits for a lock. The application's statements queue behind it meanwhile.
-// With the shorter deadlock_timeout, the command is the victim of a deadlock, and autovacuum gives way to it.
-const politeWait = "SET LOCAL lock_timeout = '500ms'; SET LOCAL deadlock_timeout = '200ms'"
+// With the shorter deadlock_timeout of a superuser, the command is the victim of a deadlock, and autovacuum gives way to it.
+const politeWait = "SET LOCAL lock_timeout = '500ms'; SELECT set_config('deadlock_timeout', '200ms', true) WHERE NOT " + isLimited
 
 // politely runs statements that lock a table of the application. It tries until it gets the lock.
 func (m *migration) politely(ctx context.Context, s *session, table string, statements ...string) error {
@@ -199,14 +203,18 @@ func (s *session) inTransaction() bool {
 	return s.conn != nil && !s.conn.IsClosed() && s.conn.TxStatus() != 'I'
 }
 
-// createOwnSchema has the statements that create the tables of the migration.
+// createOwnSchema returns the statements that create the tables of the migration.
 // Row-level security without policies keeps the members of pg_write_all_data out of the facts. PostgreSQL's subscriber refuses such a
 // table, so a constraint protects the mark. A forged mark would end a switch before the last writes have arrived.
-const createOwnSchema = `CREATE SCHEMA ` + own + `;
+func (s *session) createOwnSchema() string {
+	return `CREATE SCHEMA ` + own + `;
 CREATE TABLE ` + own + `.state (name text PRIMARY KEY, value text NOT NULL);
 CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL,
-  CONSTRAINT only_for_migrate CHECK (current_setting('is_superuser') = 'on' OR current_setting('session_replication_role') = 'replica'));
-ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY`
+  CONSTRAINT only_for_migrate CHECK (current_setting('is_superuser') = 'on' OR current_setting('session_replication_role') = 'replica'
+    OR session_user = ` + quote.Literal(s.config.User) + `));
+ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY;
+` + defineFence(open) + ";\n" + createCheckpoint
+}
 
 // fact returns a value from the table state, or "".
 func (s *session) fact(ctx context.Context, name string) (string, error) {
@@ -242,18 +250,23 @@ const (
 	factRunAsOwner = "run as owner" // target: the stream back may write as a superuser
 	factDeferred   = "deferred "    // target: a statement to run after the copy
 	factHandedOver = "handed over"  // follower: the time at which it last had all changes
+	factRelayed    = "relayed"      // source: the position up to which the command has applied the stream back, if no subscription does
+	factSuspended  = "suspended "   // source: the statement that adds a foreign key again
+	factUnchecked  = "unchecked "   // source: the statement that validates it
 	factIdentity   = "identity "    // both sides: the replica identity that a table had
 	factSequence   = "sequence "    // follower: the value that the command has given to a sequence
 )
 
 const (
-	undefinedTable    = "42P01"
-	undefinedSchema   = "3F000"
-	undefinedDatabase = "3D000"
-	undefinedFunction = "42883"
-	untranslatable    = "22P05"
-	inUse             = "55006"
-	idleTooLong       = "25P03"
+	undefinedTable        = "42P01"
+	undefinedSchema       = "3F000"
+	undefinedDatabase     = "3D000"
+	undefinedFunction     = "42883"
+	untranslatable        = "22P05"
+	inUse                 = "55006"
+	insufficientPrivilege = "42501"
+	passwordRequired      = "2F003"
+	idleTooLong           = "25P03"
 )
 
 // code returns the SQLSTATE of an error, or "".

@@ -141,6 +141,9 @@ func (m *migration) subscription(ctx context.Context, s *side) (string, error) {
 
 // subscribedTables returns the tables of the follower's subscription whose rows r in pg_subscription_rel meet a condition.
 func (m *migration) subscribedTables(ctx context.Context, condition string) ([]string, error) {
+	if m.relays() {
+		return m.published(), nil
+	}
 	return m.follower.names(ctx, `SELECT n.nspname, c.relname FROM pg_subscription s JOIN pg_subscription_rel r ON r.srsubid = s.oid
 		JOIN pg_class c ON c.oid = r.srrelid JOIN pg_namespace n ON n.oid = c.relnamespace WHERE s.oid = `+m.subscriptionID()+" AND "+condition)
 }
@@ -148,7 +151,7 @@ func (m *migration) subscribedTables(ctx context.Context, condition string) ([]s
 // subscribe makes the follower subscribe to all streamed tables.
 func (m *migration) subscribe(ctx context.Context) error {
 	state, err := m.subscription(ctx, m.follower)
-	if err != nil {
+	if err != nil || m.relays() {
 		return err
 	}
 	if state == "" {
@@ -169,7 +172,7 @@ func (m *migration) subscribe(ctx context.Context) error {
 	if err := m.source.exec(ctx, remember(factSubscribed, "yes")); err != nil {
 		return err
 	}
-	if m.follower == m.source { // tables may be new, or have other owners
+	if m.follower == m.source && !m.source.limited { // tables may be new, or have other owners
 		if err := m.authorizeStreamBack(ctx, true); err != nil {
 			return err
 		}
@@ -280,6 +283,9 @@ func (m *migration) watch(ctx context.Context) func() error {
 	const errorsMax, absenceMax = 3, 30 * time.Second
 	first, seen := int64(-1), time.Now()
 	return func() error {
+		if m.relays() {
+			return nil
+		}
 		rows, err := m.follower.query(ctx, `SELECT apply_error_count + sync_error_count,
 			EXISTS (SELECT FROM pg_stat_subscription w WHERE w.subid = s.subid AND w.pid IS NOT NULL)
 			FROM pg_stat_subscription_stats s WHERE s.subid = `+m.subscriptionID())
@@ -316,7 +322,7 @@ func (m *migration) awaitCopy(ctx context.Context) error {
 	waited, lastSent := 0, ""
 	err := poll(ctx, func() (bool, error) {
 		pending, err := m.subscribedTables(ctx, "r.srsubstate <> 'r'")
-		if err != nil || pending == nil {
+		if err != nil || pending == nil || m.relays() {
 			return true, err
 		}
 		sent, err := m.source.value(ctx, "SELECT sum(tuples_processed) FROM pg_stat_progress_copy JOIN pg_stat_activity USING (pid) WHERE application_name = '"+m.id+"'")
@@ -349,6 +355,15 @@ func (m *migration) drain(ctx context.Context, waiting func() error) error {
 		return err
 	}
 	return poll(ctx, func() (bool, error) {
+		for more := m.relays(); more; {
+			var err error
+			if more, err = m.relay(ctx); err == nil && more {
+				err = waiting()
+			}
+			if err != nil {
+				return true, err
+			}
+		}
 		if arrived, err := m.follower.value(ctx, "SELECT value FROM "+own+".mark"); err != nil || arrived == mark {
 			return true, err
 		}

@@ -64,6 +64,9 @@ func (m *migration) completeSwitch(ctx context.Context) error {
 	return m.drain(ctx, m.watch(ctx))
 }
 
+// dormant are the options of a subscription that waits for a switch.
+const dormant = "enabled = false, copy_data = false"
+
 // prepareSwitch does all that needs no pause. The stream in the other direction then exists, but is disabled.
 func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 	if err := errors.Join(m.arm(ctx, m.leader, "true"), m.publish(ctx, m.follower, m.published())); err != nil {
@@ -75,10 +78,15 @@ func (m *migration) prepareSwitch(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := m.createSubscription(ctx, m.leader, m.follower, connection, "enabled = false, copy_data = false"); err != nil {
+	if m.leader.limited {
+		err = m.subscribeLimited(ctx, connection)
+	} else {
+		err = m.createSubscription(ctx, m.leader, m.follower, connection, dormant)
+	}
+	if err != nil {
 		return fmt.Errorf("subscribe to %s (see --target-from-source and --source-from-target): %w", m.follower.name, err)
 	}
-	if m.leader == m.source {
+	if m.leader == m.source && !m.source.limited {
 		// Code that runs as this role could give it a password.
 		if err := m.createRole(ctx, m.source, "VALID UNTIL '-infinity'"); err != nil {
 			return err
@@ -173,7 +181,7 @@ func (m *migration) pause(ctx context.Context) error {
 	defer cancel()
 	fence := func(ctx context.Context) error { return m.leader.moveFence(ctx, closed) }
 	// The last step is for a session that was logging in at the moment of the fence, and has the old default.
-	err := inTurn(ctx, fence, m.leader.awaitWriters, m.handOver, m.leader.endSessions)
+	err := inTurn(ctx, fence, m.leader.awaitWriters, m.handOver, m.restoreKeys, m.leader.endSessions)
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -241,5 +249,8 @@ func (m *migration) reconcile(ctx context.Context) error {
 	if err := m.leader.exec(ctx, "DELETE FROM "+own+".state WHERE starts_with(name, '"+factSequence+"')"); err != nil {
 		return err
 	}
-	return m.disarm(ctx, m.leader)
+	if err := m.disarm(ctx, m.leader); err != nil || m.leader != m.source {
+		return err
+	}
+	return m.validateKeys(ctx)
 }

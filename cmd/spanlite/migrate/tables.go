@@ -34,7 +34,7 @@ const ofExtension = "EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::r
 
 // relations returns the names of the application's relations c that meet a condition.
 func (s *session) relations(ctx context.Context, condition string) ([]string, error) {
-	return s.names(ctx, "SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE "+ofApplication+" AND "+condition)
+	return s.names(ctx, "SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE "+withinReach+" AND "+condition)
 }
 
 // names returns the sorted qualified names from a query for schemas and names.
@@ -55,6 +55,15 @@ func (m *migration) shared(ctx context.Context, condition string) ([]string, err
 	}
 	others, err := m.target.relations(ctx, condition)
 	return slices.DeleteFunc(names, func(name string) bool { return !has(others, name) }), err
+}
+
+// regclasses returns the array of some relations in SQL.
+func regclasses(names []string) string {
+	literals := make([]string, len(names))
+	for i, name := range names {
+		literals[i] = quote.Literal(name)
+	}
+	return "ARRAY[" + strings.Join(literals, ", ") + "]::regclass[]"
 }
 
 func has(sorted []string, name string) bool {
@@ -78,7 +87,7 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
       json_agg(attname ORDER BY attnum) FILTER (WHERE attgenerated = '') AS writable,
       array_agg(attnum) FILTER (WHERE attgenerated <> '') AS generated
     FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped) a
-WHERE c.relkind = 'r' AND ` + ofApplication + ` ORDER BY 1, 2`
+WHERE c.relkind = 'r' AND ` + withinReach + ` ORDER BY 1, 2`
 
 // sourceTables describes the tables of the source. The description holds for the streams in both directions.
 func (m *migration) sourceTables(ctx context.Context) ([]table, error) {
@@ -114,12 +123,17 @@ func (m *migration) findTables(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	// The relay cannot copy a table at a position of the stream. So it carries the tables that are newer than the switch.
+	published, err := m.target.names(ctx, publicationQuery)
+	if err != nil {
+		return err
+	}
 	present, err := m.target.relations(ctx, "c.relkind = 'r'")
 	m.streamed, m.unstreamed = nil, nil
 	for _, t := range tables {
 		switch {
 		case !has(present, t.name):
-		case t.unstreamed == "":
+		case t.unstreamed == "" && (!m.relays() || has(published, t.name)):
 			m.streamed = append(m.streamed, t)
 		default:
 			m.unstreamed = append(m.unstreamed, t)

@@ -10,8 +10,8 @@ import (
 
 // The command is a superuser in databases that ordinary roles own. This file keeps it from using the objects and names that they control.
 
-// ordinary selects the roles that are no superusers.
-const ordinary = "(SELECT oid FROM pg_roles WHERE NOT rolsuper)"
+// ordinary selects the roles that are neither superusers nor that of the command.
+const ordinary = "(SELECT oid FROM pg_roles WHERE NOT rolsuper AND rolname <> session_user)"
 
 // ownersQuery returns the ordinary roles that own a schema n that meets a condition, or an object in it.
 func ownersQuery(condition string) string {
@@ -57,17 +57,19 @@ func (m *migration) checkTargetOwners(ctx context.Context) (bool, error) {
 
 // strangersQuery returns each role that owns or can create code, and a table or materialized view whose owner's rights the role lacks.
 // Tables and types count as code, because of their constraints and indexes. The right to create them counts too, because a role can
-// hide its objects from the query by dropping them for a moment.
+// hide its objects from the query by dropping them for a moment. A limited role counts as the owner of all tables.
 const strangersQuery = `
 WITH n AS (SELECT * FROM pg_namespace n WHERE ` + ofApplication + `), owner (role) AS (
   SELECT relowner FROM pg_class WHERE relnamespace IN (SELECT oid FROM n) UNION SELECT proowner FROM pg_proc WHERE pronamespace IN (SELECT oid FROM n)
   UNION SELECT typowner FROM pg_type WHERE typnamespace IN (SELECT oid FROM n) UNION SELECT oprowner FROM pg_operator WHERE oprnamespace IN (SELECT oid FROM n)
   UNION SELECT nspowner FROM n UNION SELECT datdba FROM pg_database WHERE datname = current_database()
 ), author AS MATERIALIZED (
-  SELECT r.oid FROM pg_roles r WHERE rolname !~ '^pg_' AND (r.oid IN (TABLE owner) OR has_database_privilege(r.oid, current_database(), 'CREATE')
+  SELECT r.oid FROM pg_roles r WHERE rolname !~ '^pg_'
+    AND (r.oid IN (TABLE owner) OR has_database_privilege(r.oid, current_database(), 'CREATE')
     OR EXISTS (SELECT FROM n WHERE has_schema_privilege(r.oid, n.oid, 'CREATE'))))
 SELECT a.oid::regrole, min(c.name) FROM author a,
-  (SELECT relowner, min(oid::regclass::text) FROM pg_class WHERE relkind IN ('r', 'm') AND relnamespace IN (SELECT oid FROM n) GROUP BY relowner) c (role, name)
+  (SELECT CASE WHEN ` + isLimited + ` THEN quote_ident(session_user)::regrole::oid ELSE relowner END, min(c.oid::regclass::text)
+    FROM pg_class c JOIN n ON n.oid = relnamespace WHERE relkind IN ('r', 'm') AND ` + withinReach + ` GROUP BY 1) c (role, name)
 WHERE NOT pg_has_role(a.oid, c.role, 'USAGE') GROUP BY a.oid`
 
 // checkStrangers reports the roles that could gain the rights of other owners. It returns the statements that note their acceptance.
@@ -80,8 +82,11 @@ func (m *migration) checkStrangers(ctx context.Context, trusted map[string]strin
 	if len(roles) == 0 {
 		return nil, err
 	}
-	m.report(difference, "These roles own or can create objects: %s. Other roles own tables, such as %s. The code of the listed roles could gain "+
-		"the rights of these owners. Add --accept if you trust the listed roles.", some(roles), tables[roles[0]])
+	gain := "Other roles own tables, such as " + tables[roles[0]] + ". The code of the listed roles could gain the rights of these owners"
+	if m.source.limited {
+		gain = "Their code could gain the rights of " + m.source.config.User
+	}
+	m.report(difference, "These roles own or can create objects: %s. %s. Add --accept if you trust the listed roles.", some(roles), gain)
 	if m.Accept {
 		for _, role := range roles {
 			accept = append(accept, remember(factTrusted+role, "yes"))
@@ -116,14 +121,14 @@ const privilegedQuery = `SELECT quote_ident(r.rolname), 'yes' FROM pg_roles r WH
 func (m *migration) checkNamesakes(ctx context.Context) error {
 	const isSuper = "EXISTS (SELECT FROM pg_roles s WHERE s.rolsuper AND pg_has_role(r.oid, s.oid, 'MEMBER'))"
 	owners, err := m.source.column(ctx, "SELECT r.oid::regrole::text FROM pg_roles r WHERE NOT "+isSuper+
-		" AND r.oid::regrole::text IN ("+ownersQuery(ofApplication)+")")
+		" AND (r.rolname = session_user OR r.oid::regrole::text IN ("+ownersQuery(ofApplication)+"))")
 	if err != nil {
 		return err
 	}
 	supers, err := m.target.column(ctx, "SELECT r.oid::regrole::text FROM pg_roles r WHERE "+isSuper)
 	for _, role := range owners {
 		if slices.Contains(supers, role) {
-			m.report(obstacle, "The role %s owns objects, and has the rights of a superuser only on Spanlite. Rename it on PostgreSQL.", role)
+			m.report(obstacle, "The role %s owns objects, and has the rights of a superuser only on Spanlite. Rename it on one side, or take these rights away.", role)
 		}
 	}
 	return err

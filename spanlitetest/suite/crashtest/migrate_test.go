@@ -38,7 +38,11 @@ func (m *move) command(flags ...string) *exec.Cmd {
 // run runs the command, and checks its exit code and parts of its output.
 func (m *move) run(flags string, code int, parts ...string) string {
 	m.t.Helper()
+	flags, statement, executes := strings.Cut(flags, "--execute=")
 	cmd := m.command(strings.Fields(flags)...)
+	if executes {
+		cmd.Args = append(cmd.Args, "--execute="+statement)
+	}
 	out, _ := cmd.CombinedOutput()
 	require.Equalf(m.t, code, cmd.ProcessState.ExitCode(), "%s", out)
 	for _, part := range parts {
@@ -167,6 +171,14 @@ func (l *shopLoad) await(c *cluster) (gap time.Duration) {
 	return gap
 }
 
+// totals returns the queries for the number of acknowledged transactions that exist, and for the number of distinct counters.
+func (l *shopLoad) totals() string {
+	return `SELECT count(*) FROM entry WHERE token = ANY ('{` + strings.Join(l.tokens, ",") + `}');
+		SELECT count(DISTINCT n) FROM (SELECT count(*) FROM entry UNION ALL SELECT count(*) FROM audit UNION ALL SELECT sum(balance) FROM account
+			UNION ALL SELECT count(*) - 20 FROM event UNION ALL SELECT n FROM keyless UNION ALL SELECT n FROM keyless_json
+			UNION ALL SELECT twice / 2 FROM keyless_generated UNION ALL SELECT n FROM cache UNION ALL SELECT n FROM private) counters (n)`
+}
+
 // TestMigrate moves an application to a secure cluster and back while it writes. The command and a node are killed on the way. One
 // client is a superuser that ignores the read-only default, and keeps trying PostgreSQL.
 func TestMigrate(t *testing.T) {
@@ -218,10 +230,7 @@ func TestMigrate(t *testing.T) {
 	stop()
 	load.writers.Wait()
 	m.run("", 0, "no difference")
-	state := `SELECT count(*) FROM entry WHERE token = ANY ('{` + strings.Join(load.tokens, ",") + `}');
-		SELECT count(DISTINCT n) FROM (SELECT count(*) FROM entry UNION ALL SELECT count(*) FROM audit UNION ALL SELECT sum(balance) FROM account
-			UNION ALL SELECT count(*) - 20 FROM event UNION ALL SELECT n FROM keyless UNION ALL SELECT n FROM keyless_json
-			UNION ALL SELECT twice / 2 FROM keyless_generated UNION ALL SELECT n FROM cache UNION ALL SELECT n FROM private) counters (n);
+	state := load.totals() + `;
 		SELECT count(*) FROM child;
 		SELECT string_agg(oid::text, ',' ORDER BY oid) FROM pg_largeobject_metadata;
 		SELECT length(lo_get(5000)), obj_description(5000, 'pg_largeobject'), has_largeobject_privilege('staff', 5000, 'SELECT')`
@@ -276,6 +285,7 @@ func TestMigrateReports(t *testing.T) {
 	m.run("", 3, "table late in schema public: only PostgreSQL has it")
 	plant("CREATE TABLE late (n int)")
 	both("ALTER TABLE item ADD price int")
+	m.run("--execute=ALTER TABLE item ADD stock int DEFAULT 3", 0)
 
 	// A switch that cannot end in time leaves the application where it is.
 	m.run("--switch --max-pause=1ns", 1, "the application stays on PostgreSQL")
@@ -286,6 +296,7 @@ func TestMigrateReports(t *testing.T) {
 	m.run("", 0, "The application writes to PostgreSQL")
 	require.Empty(t, answer(m.source, "UPDATE late SET n = n + 1"))
 	m.run("--switch --max-pause=1m", 0)
+	m.run("--execute=ALTER TABLE item DROP stock", 0)
 	both("CREATE ROLE author; GRANT CREATE ON SCHEMA public TO author")
 	m.run("", 3, "can create objects: author. Other roles own tables, such as public.book.")
 	m.run("--accept --skip-checksums", 0)
