@@ -409,6 +409,7 @@ func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerTy
 
 // FireEvent is for change.Session.
 func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
+	defer d.Catalog() // restores the search path, if the function has its own
 	d.state.EvalContext(nil)
 	in := d.state.Frame
 	in.Event = e
