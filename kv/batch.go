@@ -178,7 +178,7 @@ type Op struct {
 	RefreshFrom hlc.Timestamp
 	// Until is a result of locking reads. Before this time, no other transaction can get a conflicting lock, even if the
 	// leaseholder fails. A transaction that relies on the lock at a later time must verify it, with OpVerifyLock, or with Lock in
-	// OpPut and OpDelete.
+	// OpPut and OpDelete. For OpPut, OpDelete and OpDeleteRange outside of transactions, Until is an optional deadline (RetryLate).
 	Until hlc.Timestamp
 	// Seq is the transaction's sequence number of a write or lock. Savepoints need it for intents and locks that are already in
 	// the range.

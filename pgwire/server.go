@@ -233,6 +233,16 @@ func (s *Server) Drain(ctx context.Context) error {
 	return ctx.Err()
 }
 
+// Disconnect closes every connection and cancels its statement. No answer is sent afterwards. Clients can connect again.
+func (s *Server) Disconnect() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for c := range s.mu.conns {
+		c.raw.Close()
+		c.kill()
+	}
+}
+
 // Close closes every connection, cancels the running statements, and waits for all goroutines. It may be called several times.
 func (s *Server) Close() error {
 	s.stopOnce.Do(func() { close(s.stopping) })

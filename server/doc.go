@@ -38,6 +38,7 @@
 //	certificates.warn     warns of certificates that expire
 //	Watcher.Run           logs silent nodes and under-replication (package clusterwatch)
 //	Journal.Run           stores events (package events)
+//	standby.Node.Serve    follows the role of the cluster, if it has or is a standby
 //	history.Record        samples the metrics
 //	sampleVitals          measures how long ranges and nodes have been in a bad state, for findings
 //

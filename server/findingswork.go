@@ -27,7 +27,7 @@ const (
 
 // readWork reads the facts for package doctor that need a quorum.
 func (g *gateway) readWork(ctx context.Context) (*doctor.Work, error) {
-	w := new(doctor.Work)
+	w := &doctor.Work{Standby: g.standbyFact()}
 	group, ctx := errgroup.WithContext(ctx)
 	for _, read := range []func(context.Context, *doctor.Work) error{g.readSchedules, g.readJobs, g.readSlots, g.readPrepared, g.readBlockers, g.readReader} {
 		group.Go(func() error { return read(ctx, w) }) // each sets other fields

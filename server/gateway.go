@@ -1,8 +1,10 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/server/census"
 	"github.com/spanlite/spanlite/server/login"
 	"github.com/spanlite/spanlite/server/schemalock"
+	"github.com/spanlite/spanlite/server/standby"
 	"github.com/spanlite/spanlite/server/wakeup"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -54,6 +57,7 @@ type gateway struct {
 	schema      *schemachange.Executor
 	jobs        *job.Runner
 	backups     backupjob.Service
+	standby     *standby.Node
 	wakeups     *wakeup.Messenger
 	census      *census.Census
 	sql         *sql.Server
@@ -122,6 +126,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.schemaLocks.Serve()
 	p.spawn(g.sql.KeepJournals)
 	g.registerCalls(d)
+	g.standby.Serve(catalogDB, g.catalog)
 	p.upper.gateway.Store(g)
 	c.net.service.ServeExchanges(g.sql.ServeExchange)
 	g.serveJobs()
@@ -139,7 +144,10 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	p, c := g.proc, g.cluster
 	// The catalog is loaded before any table of a user is read.
 	rows := &branch.Sender{Next: c.dist, Clock: c.clock, Find: func(table uint32) *branch.Branch { return g.catalog.Snapshot().BranchOf(table) }}
-	g.db = txn.NewDB(txn.Config{Sender: rows, Clock: c.clock, Others: otherSnapshots{c.time, c.peers, c.clock}, Node: c.identity.Node, Logger: p.log})
+	if g.standby, err = g.openStandby(ctx, d.admin.wire); err != nil {
+		return err
+	}
+	g.db = txn.NewDB(txn.Config{Sender: g.standby.Gate(rows), Clock: c.clock, Others: otherSnapshots{c.time, c.peers, c.clock}, Node: c.identity.Node, Logger: p.log})
 	catalogDB := session.CatalogDB(g.db)
 	schemaLocks := schemalock.New(p.ctx, schemalock.Config{
 		Node: c.identity.Node, Clock: c.clock, DB: catalogDB, Logger: p.log, Spawn: p.spawn,
@@ -153,11 +161,11 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	})
 	g.schemaLocks = schemaLocks
 	c.net.handleSchemaLocks(schemaLocks)
-	g.catalog, err = lease.Open(ctx, lease.Config{
+	g.catalog, err = openPatiently(ctx, lease.Open, lease.Config{
 		DB: catalogDB, Node: c.identity.Node, Virtual: system.NewSchemas(g.clusterViews(d)...), Logger: p.log,
-		Alone: c.alone, Witnesses: &c.witnesses,
+		Alone: c.alone, Witnesses: &c.witnesses, Site: g.standby.Site(),
 		Acquired: func(ctx context.Context, src *lease.Source) error {
-			if err := c.confirmMembership(ctx); err != nil {
+			if err := cmp.Or(c.confirmMembership(ctx), g.standby.Look(ctx)); err != nil {
 				return err
 			}
 			return schemaLocks.Acquired(ctx, src)
@@ -167,6 +175,7 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 		// The node ends. Its transactions may be waiting for a quorum.
 		p.cancel()
 		c.dist.Close()
+		g.standby.Close()
 		g.db.Close()
 		return err
 	}
@@ -174,8 +183,19 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	return nil
 }
 
+// openPatiently repeats open while it fails for lack of a leaseholder. The other nodes may restart together with this one.
+func openPatiently[Config, Part any](ctx context.Context, open func(context.Context, Config) (Part, error), cfg Config) (Part, error) {
+	for {
+		part, err := open(ctx, cfg)
+		if _, unavailable := errors.AsType[*kv.UnavailableError](err); !unavailable && !kv.IsAmbiguous(err) || kv.Sleep(ctx, joinInterval) != nil {
+			return part, err
+		}
+	}
+}
+
 func (g *gateway) close() {
 	g.cluster.net.service.StopExchanges()
+	g.standby.Close()
 	g.jobs.Close()
 	g.sql.Close()
 	g.schema.Close()

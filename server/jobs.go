@@ -49,6 +49,7 @@ func (g *gateway) newJobRunner() *job.Runner {
 	return job.NewRunner(job.Config{
 		Queue: g.schema.Queue, Cluster: g.cluster.identity.Cluster.String(), Live: g.cluster.seemsLive, Protection: liveness.LastingProtection,
 		Secrets: g.secrets, Logger: g.proc.log, Recovered: g.cluster.identity.Cluster.SameFamily,
+		Suspended: func() bool { return g.catalog.Site().ReadOnly },
 	})
 }
 

@@ -36,8 +36,8 @@ func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
 			"trace": &t.metrics,
 		},
 		Engine: c.disk.engine, Transport: c.net.transport, Dialer: c.dialer, Nodes: c.registry, Version: c.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
-		TableWaits: &g.tableWaits.times,
-		Memory:     g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, Clock: func() timesync.Status { return g.cluster.time.Status()[g.cluster.identity.Store] },
+		TableWaits: &g.tableWaits.times, Standby: g.standbyMetrics,
+		Memory: g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, Clock: func() timesync.Status { return g.cluster.time.Status()[g.cluster.identity.Store] },
 		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: c.disk.diskWait, Certificates: g.proc.certificateExpiries,
 		Paused: g.proc.scheduler.Paused,
 		CPUWait: func() time.Duration {

@@ -184,6 +184,7 @@ func (r *retrier) reset(cause error) error {
 	if err := t.KV.Restart(s.Ctx, cause); err != nil {
 		return err
 	}
+	s.MaybeReadStandby()
 	t.Catalog.Reset(session.CatalogTxn{Txn: t.KV})
 	s.SetPath(t.Catalog)
 	s.Journal.Begin(t.KV, t.Catalog, s.Node.DB)

@@ -558,7 +558,8 @@ func (b *block) importSnapshot(st *ast.SetTransaction) error {
 	if clock := b.state.Node.DB.Clock(); ts.Sub(clock.Now()) > clock.MaxOffset() {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot)
 	}
-	if !b.state.MayReadPast() && !b.state.Catalog().Rights().MayReplicate(b.state.UserID) && !b.isExported(ts) {
+	mayChoose := b.state.MayReadPast() || b.state.Catalog().Rights().MayReplicate(b.state.UserID)
+	if (!mayChoose || b.state.Node.CheckPast(ts) != nil) && !b.isExported(ts) {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid snapshot identifier: \"%s\"", st.Snapshot).
 			WithDetail("No open transaction has exported this snapshot.")
 	}

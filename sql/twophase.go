@@ -58,6 +58,8 @@ func (b *block) prepareAs(gid string) error {
 	}
 	t := b.state.EnsureTxn()
 	switch {
+	case b.state.InRecovery():
+		return session.ReadOnlyError("PREPARE TRANSACTION")
 	case b.srv.maxPrepared() == 0:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "prepared transactions are disabled").
 			WithHint("Set max_prepared_transactions to a nonzero value.")
@@ -203,6 +205,9 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 			what = "COMMIT PREPARED"
 		}
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "%s cannot run inside a transaction block", what)
+	}
+	if commit && b.state.InRecovery() {
+		return session.ReadOnlyError("COMMIT PREPARED")
 	}
 	unknown := sqlstate.New(sqlstate.UndefinedObject, "prepared transaction with identifier \"%s\" does not exist", gid)
 	row, err := b.srv.host.PreparedNamed(b.state.Ctx, gid)

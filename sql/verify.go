@@ -79,7 +79,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 	s.state.Ctx.Begin(0, nil)
 	defer s.state.Ctx.Finish()
 	s.state.Txn.Block = session.BlockOpen
-	if err := s.state.OpenPast(srv.cfg.DB.Now(), false); err != nil {
+	if err := s.state.OpenPast(cmp.Or(srv.cfg.Catalog.Site().At, srv.cfg.DB.Now()), false); err != nil {
 		return err
 	}
 	coll := s.state.Catalog()

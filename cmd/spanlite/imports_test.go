@@ -222,6 +222,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/schemalock", "kv sql/catalog sql/catalog/lease sql/sqlstate server/peer sql/schemachange/change"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
 	{"server/backupjob", "kv kv/branch kv/changes kv/liveness server/backup server/events server/objectstore server/peer sql/catalog sql/guard sql/job sql/job/crontab sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility sql/secret"},
+	{"server/standby", "kv kv/branch kv/changes kv/liveness kv/rpc kv/storage server/backup server/backupjob server/events server/peer sql/catalog sql/catalog/lease sql/job sql/sqlstate"},
 	{"server/clock", "kv kv/replica kv/storage kv/timesync server/doctor server/events server/peer sql/sqlstate"},
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
 	{"server/retention", "kv kv/liveness kv/storage kv/store sql/observe sql/session"},
@@ -230,7 +231,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/catchup", "kv"},
 	{"server/roster", "kv kv/liveness kv/storage server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
-	{"server", "kv/encryption server/census server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/roster server/catchup server/upgrade server/wakeup server/login"},
+	{"server", "server/standby kv/encryption server/census server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/roster server/catchup server/upgrade server/wakeup server/login"},
 	{".", "kv/encryption pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"spanlitetest/cluster/network", "kv"},
@@ -240,7 +241,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"cmd/spanlite/migrate", ""}, // uses both databases only as a client
 	{"cmd/spanlite/shell", "sql/sqlstate sql/syntax/parser sql/syntax/token"},
 	{"cmd/spanlite/demo", "cmd/spanlite/shell server"},
-	{"cmd/spanlite", "kv/encryption spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
+	{"cmd/spanlite", "server/standby kv/encryption spanlitetest/cluster server server/console server/objectstore/s3 server/tracing/otlp server/backup server/doctor server/logfile server/objectstore server/report sql cmd/spanlite/config cmd/spanlite/demo cmd/spanlite/migrate cmd/spanlite/shell server/backupjob server/upgrade sql/heaplimit sql/utility server/login/ldap server/login/openid"}, // sql is only for the types of administrative calls, and the state of the heap
 }
 
 // testTrees have tests of the whole system. No package imports them, and they may import all others.

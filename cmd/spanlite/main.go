@@ -70,7 +70,7 @@ func newRoot() *cobra.Command {
 		return usageError{fmt.Errorf("%w\ntry '%s --help'", err, cmd.CommandPath())}
 	})
 	root.AddCommand(
-		newStart(), newCheckConfig(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(),
+		newStart(), newCheckConfig(), newInit(), newDemo(), newTestServer(), newSQL(), newNode(), newRange(), newUpgrade(), newBackup(), newStandby(),
 		newRestore(), newMigrate(), newCert(), newEncryption(), newHealth(), newDoctor(), newDebug(), newMan(), newVersion(),
 	)
 	for _, c := range root.Commands() {

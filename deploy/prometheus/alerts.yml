@@ -288,6 +288,28 @@ groups:
           action: >-
             The view spanlite_backup_schedules has the status and the error. Repair the location, or resume the job.
 
+      - alert: SpanliteStandbyBehind
+        expr: min by (job) (spanlite_standby_lag_seconds) > 30
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby cluster is {{ $value | humanizeDuration }} behind."
+          description: >-
+            A disaster would lose the writes of this time. The primary keeps old versions for the standby meanwhile.
+          action: >-
+            spanlite standby status shows the last error. If the standby is gone for good, run spanlite standby forget on the primary.
+
+      - alert: SpanliteFenced
+        expr: max by (job) (spanlite_standby_fenced) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster refuses writes, and follows no other one."
+          description: >-
+            Its standby has taken over, or has failed during a planned switch.
+          action: >-
+            Run spanlite standby status on both clusters. spanlite standby follow makes this one the standby of the other.
+
       - alert: SpanliteBackupOverdue
         expr: max by (job) (spanlite_backup_overdue_seconds) > 2 * 3600
         for: 5m

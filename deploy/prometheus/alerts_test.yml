@@ -81,6 +81,8 @@ tests:
       - {series: 'spanlite_replication_lag_seconds{job="spanlite",instance="a",kind="archive"}', values: '0+60x200'}
       - {series: 'spanlite_backup_overdue_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_jobs_failing{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_standby_fenced{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_standby_lag_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_backup_schedules{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_backup_latest_timestamp_seconds{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_backup_schedules_damaged{job="spanlite",instance="a"}', values: '1x200'}
@@ -113,6 +115,8 @@ tests:
           - {labels: '{alertname="SpanliteConnectionsNearLimit"}', value: 1}
           - {labels: '{alertname="SpanliteStreamBehind"}', value: 1}
           - {labels: '{alertname="SpanliteSlotLost"}', value: 1}
+          - {labels: '{alertname="SpanliteStandbyBehind"}', value: 1}
+          - {labels: '{alertname="SpanliteFenced"}', value: 1}
           - {labels: '{alertname="SpanliteArchiveBehind"}', value: 1}
           - {labels: '{alertname="SpanliteBackupOverdue"}', value: 1}
           - {labels: '{alertname="SpanliteNoBackups"}', value: 1}

@@ -34,7 +34,12 @@ func Protect(ctx context.Context, s kv.Sender, name string, oldest hlc.Timestamp
 // LastingProtection returns the row of a protection that does not expire. The caller writes and deletes it in the transactions
 // that change the state of its owner.
 func LastingProtection(name string, oldest hlc.Timestamp) (key keys.Key, value []byte) {
-	value, _ = json.Marshal(protection{oldest, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)}) // cannot fail for this year
+	return Protection(name, oldest, time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC))
+}
+
+// Protection is like LastingProtection, but expires. expiry must be before the year 10000.
+func Protection(name string, oldest hlc.Timestamp, expiry time.Time) (key keys.Key, value []byte) {
+	value, _ = json.Marshal(protection{oldest, expiry})
 	return keys.System(protectionPrefix + name), value
 }
 

@@ -320,13 +320,37 @@ func (d *Dialer) Call(ctx context.Context, node keys.NodeID, name string, payloa
 
 // CallAddr executes a call on the node at addr, over a separate connection. It is for nodes that do not know the cluster yet.
 func (d *Dialer) CallAddr(ctx context.Context, addr, name string, payload []byte) ([]byte, error) {
+	l, err := d.Line(addr)
+	if err != nil {
+		return nil, err
+	}
+	defer l.Close()
+	return l.Call(ctx, name, payload)
+}
+
+// Line is a connection for several calls to an address. It is safe for concurrent use.
+type Line struct {
+	d    *Dialer
+	cc   *grpc.ClientConn
+	addr string
+}
+
+// Line returns a Line, which connects at its first call. The caller must close it.
+func (d *Dialer) Line(addr string) (*Line, error) {
 	cc, err := d.dial(addr)
 	if err != nil {
 		return nil, &CallError{Target: addr, Cause: err}
 	}
-	defer cc.Close()
-	return d.invoke(ctx, cc, 0, addr, name, payload)
+	return &Line{d, cc, addr}, nil
 }
+
+// Call is like Dialer.CallAddr.
+func (l *Line) Call(ctx context.Context, name string, payload []byte) ([]byte, error) {
+	return l.d.invoke(ctx, l.cc, 0, l.addr, name, payload)
+}
+
+// Close ends the connection and its calls.
+func (l *Line) Close() { _ = l.cc.Close() }
 
 // CallSilent is like Call, but also calls a node that counts as silent. It uses a separate connection.
 func (d *Dialer) CallSilent(ctx context.Context, node keys.NodeID, name string, payload []byte) ([]byte, error) {

@@ -1,6 +1,7 @@
 package backupjob
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -82,7 +83,7 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 	for _, span := range spans {
 		var err error
 		if after == 0 {
-			err = b.exportRows(ctx, rows, span, upTo, func(r backup.Record) error { return add(r, true) })
+			err = b.ExportRows(ctx, rows, span, upTo, func(r backup.Record) error { return add(r, true) })
 		} else {
 			err = b.exportChanges(ctx, span, after, upTo, add)
 		}
@@ -91,7 +92,14 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 		}
 	}
 	for _, br := range branches {
-		if err := b.exportBranch(ctx, w, rows, br, upTo); err != nil {
+		if err := w.Rewind(ctx); err != nil {
+			return nil, err
+		}
+		err := b.ExportBranch(ctx, rows, br.Definition, cmp.Or(br.created, upTo), func(r backup.Record) error {
+			r.TS = br.created
+			return w.Add(ctx, r)
+		})
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -104,13 +112,10 @@ type storedBranch struct {
 	created hlc.Timestamp
 }
 
-// exportBranch writes the rows of a branch, so that a backup has it like any other database. The files of the other tasks have only
+// ExportBranch calls add for the rows of a branch, so that a backup has it like any other database. The files of the other tasks have only
 // the extents that are filled. Both contain these rows, with the same values.
-func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Sender, br storedBranch, upTo hlc.Timestamp) error {
-	if err := w.Rewind(ctx); err != nil {
-		return err
-	}
-	rows, at := br.Sender(next, b.Clock), cmp.Or(br.created, upTo)
+func (b *Service) ExportBranch(ctx context.Context, next kv.Sender, br *branch.Definition, at hlc.Timestamp, add func(backup.Record) error) error {
+	rows := br.Sender(next, b.Clock)
 	var table uint32
 	var exists func(branch.IndexID) bool
 	for _, index := range br.Indexes { // those of a table are adjacent
@@ -124,11 +129,7 @@ func (b *Service) exportBranch(ctx context.Context, w *backup.Writer, next kv.Se
 		if !exists(index.IDs[0]) {
 			continue
 		}
-		err := b.exportRows(ctx, rows, index.IDs[0].Span(), at, func(r backup.Record) error {
-			r.TS = br.created
-			return w.Add(ctx, r)
-		})
-		if err != nil {
+		if err := b.ExportRows(ctx, rows, index.IDs[0].Span(), at, add); err != nil {
 			return err
 		}
 	}
@@ -153,8 +154,8 @@ func indexesOf(ctx context.Context, past catalog.PastTxn, table uint32) (exists 
 	return func(id branch.IndexID) bool { return unreadable || slices.Contains(ids, id) }, err
 }
 
-// exportRows calls add for the rows of a span.
-func (b *Service) exportRows(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, add func(backup.Record) error) (err error) {
+// ExportRows calls add for the rows of a span.
+func (b *Service) ExportRows(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, add func(backup.Record) error) (err error) {
 	for span.Start != nil && err == nil {
 		began := time.Now()
 		span.Start, err = exportPage(ctx, sender, span, at, exportPageBytes, add)
@@ -174,7 +175,7 @@ func exportPage(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Ti
 		return nil, err
 	}
 	for key, value := range rows.Pairs {
-		if !belongsInBackup(key, value) {
+		if !BelongsInBackup(key, value) {
 			continue
 		}
 		if err := add(backup.Record{Key: key, Value: value}); err != nil {
@@ -189,7 +190,7 @@ func (b *Service) exportChanges(ctx context.Context, span keys.Span, after, upTo
 		switch {
 		case c.EndKey != nil:
 			return add(backup.Record{Op: backup.DeleteRange, TS: c.TS, Key: c.Key, Value: c.EndKey}, false)
-		case !belongsInBackup(c.Key, c.Value):
+		case !BelongsInBackup(c.Key, c.Value):
 			return nil
 		case c.Deleted:
 			return add(backup.Record{Op: backup.Delete, TS: c.TS, Key: c.Key}, false)
@@ -204,13 +205,16 @@ var tablesOfThisCluster = []uint32{
 	catalog.SysLeases, catalog.SysPrepared, catalog.SysNotifications, catalog.SysEvents, catalog.SysHistory, catalog.SysSlots, catalog.SysJournal,
 }
 
-// belongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups and sinks. A
+// StandbyKey has the state of package standby, which describes only this cluster.
+var StandbyKey = keys.System("standby")
+
+// BelongsInBackup reports whether a backup includes a row. It leaves out the jobs that hold the keys of backups and sinks. A
 // restored cluster pauses the other jobs itself (package job).
-func belongsInBackup(key keys.Key, value []byte) bool {
+func BelongsInBackup(key keys.Key, value []byte) bool {
 	table, _, ok := keys.DecodeTable(key)
 	switch {
 	case !ok:
-		return !liveness.IsOwnRow(key) && !branch.IsPinRow(key)
+		return !liveness.IsOwnRow(key) && !branch.IsPinRow(key) && !bytes.Equal(key, StandbyKey)
 	case keys.IsExtentMarker(key):
 		return false
 	case table == catalog.SysJobs:

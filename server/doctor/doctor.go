@@ -68,7 +68,7 @@ var checks = []func(*exam){
 	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement, checkCrossing,
 	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
-	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule,
+	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule, checkStandby,
 }
 
 // Examine returns the findings, the worst first. The result is not nil.

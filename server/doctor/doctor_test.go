@@ -239,6 +239,12 @@ func TestExamine(t *testing.T) {
 			f.Work.Slots = []Slot{{"fine", false, ago(time.Hour), false}, {"old", false, ago(5 * time.Hour), true}, {"gone", true, ago(99 * time.Hour), true}}
 		}, `warning gc-held 0: The replication slot old keeps the old versions of the last 5 hours on the disks.
 			warning slot-lost 0: The replication slot gone is lost, so its consumer gets no more changes.`},
+		{"standby behind", 1, func(f *Facts) { f.Work.Standby = Standby{Lag: 5 * time.Minute, LagMax: time.Hour} },
+			"warning standby-lag 0: The standby cluster lacks the changes of the last 5 minutes."},
+		{"standby lost", 1, func(f *Facts) { f.Work.Standby = Standby{Follows: true, Lag: 5 * time.Hour, LagMax: time.Hour} },
+			"warning standby-lost 0: The standby cluster lacks the last 5 hours, and the primary no longer keeps this history."},
+		{"fenced", 1, func(f *Facts) { f.Work.Standby.Fenced = true },
+			"warning fenced 0: This cluster refuses writes, because its standby takes over or has taken over."},
 		{"subscribers", 1, func(f *Facts) {
 			f.Work.Slots = []Slot{{"fine", false, ago(10 * time.Second), true}, {"broken", false, ago(5 * time.Minute), true}}
 		}, "warning slot-stalled 0: The subscriber of the replication slot broken lacks the changes of the last 5 minutes."},

@@ -133,8 +133,17 @@ type Condition struct {
 	For time.Duration `json:"for"`
 }
 
+// Standby describes the pair of a primary and a standby cluster. It is zero without one.
+type Standby struct {
+	// Follows and Fenced describe this cluster. Copying says that the standby has no complete copy yet.
+	Follows, Fenced, Copying bool
+	// The primary keeps its history while Lag is below LagMax.
+	Lag, LagMax time.Duration
+}
+
 // Work describes what the cluster does for its users.
 type Work struct {
+	Standby   Standby
 	Schedules []Schedule
 	// Jobs has the unfinished jobs, except for schedules and schema changes.
 	Jobs []Job

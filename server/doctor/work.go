@@ -123,7 +123,7 @@ func checkLastBackup(e *exam) {
 
 func checkNoSchedule(e *exam) {
 	w := e.Work
-	if w == nil || len(w.Schedules) > 0 || e.Unfinalized {
+	if w == nil || len(w.Schedules) > 0 || e.Unfinalized || w.Standby.Follows || w.Standby.Fenced {
 		return
 	}
 	const check = "no-backups"
@@ -172,6 +172,26 @@ func checkReader(e *exam) {
 
 // subscriberDelayMax is several times the interval at which a subscriber confirms its position, or retries after an error.
 const subscriberDelayMax = 30 * time.Second
+
+// standbyLagMax is well above the lag during a fail-over.
+const standbyLagMax = 30 * time.Second
+
+func checkStandby(e *exam) {
+	const status = "spanlite standby status"
+	switch s := e.work().Standby; {
+	case s.Fenced:
+		e.report(Warning, "fenced", 0, "This cluster refuses writes, because its standby takes over or has taken over.").
+			remedy(status).hint("Connect applications to the other cluster. 'spanlite standby follow' makes this one its standby.")
+	case s.Lag > s.LagMax:
+		e.report(Warning, "standby-lost", 0, "The standby cluster lacks the last %s, and the primary no longer keeps this history.", period(s.Lag)).
+			remedy(status).hint("Run 'spanlite standby follow --copy' on the standby, or 'spanlite standby forget' on the primary.")
+	case s.Copying:
+		e.report(Notice, "standby-lag", 0, "The standby cluster has no complete copy yet, so it cannot be promoted.").remedy(status)
+	case s.Lag >= standbyLagMax:
+		e.report(Warning, "standby-lag", 0, "The standby cluster lacks the changes of the last %s.", period(s.Lag)).
+			remedy(status).hint("The command shows the last error. The primary keeps old versions for the standby meanwhile.")
+	}
+}
 
 func checkSlots(e *exam) {
 	const drop = "SELECT pg_drop_replication_slot('%s')"

@@ -51,6 +51,8 @@ type Local struct {
 	CPUWait func() time.Duration
 	// Paused returns how long work with low priority has paused.
 	Paused func() time.Duration
+	// Standby returns the lag of the standby cluster, and whether this cluster is fenced.
+	Standby func() (lag time.Duration, fenced bool)
 	// Certificates returns when the certificates expire, by their kinds.
 	Certificates func() map[string]time.Time
 }
@@ -84,6 +86,9 @@ func (l Local) reportNode(r *report) {
 	r.gauge("disk_wait_seconds", "Age of the oldest unfinished sync or stalled write, in seconds. It grows while the disk hangs.", l.DiskWait().Seconds())
 	r.counter("cpu_wait_seconds_total", "Time for which threads of the process were ready to run but had no processor, in seconds. Only Linux reports it.", l.CPUWait().Seconds())
 	r.counter("low_priority_paused_seconds_total", "Time for which jobs and statements with low priority have paused for others, in seconds.", l.Paused().Seconds())
+	lag, fenced := l.Standby()
+	r.gauge("standby_lag_seconds", "Age of the last moment that the standby cluster has, in seconds. Both clusters report it. 0 without a standby.", lag.Seconds())
+	r.gauge("standby_fenced", "1 if this cluster refuses writes because its standby takes over, otherwise 0.", oneIf(fenced))
 	for kind, expiry := range l.Certificates() {
 		r.gauge("certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires, in seconds.",
 			float64(expiry.Unix()), "certificate", kind)

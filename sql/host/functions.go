@@ -101,13 +101,18 @@ var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (typ
 		}
 		return types.NewTextArray(names), nil
 	},
-	"pg_is_in_recovery() volatile returns bool": func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
-		return types.False, nil
+	"pg_is_in_recovery() volatile returns bool": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		return types.NewBool(s.State.Node.Catalog.Site().ReadOnly), nil
 	},
 
-	"pg_last_wal_receive_lsn() volatile returns pg_lsn":            notInRecovery,
-	"pg_last_wal_replay_lsn() volatile returns pg_lsn":             notInRecovery,
-	"pg_last_xact_replay_timestamp() volatile returns timestamptz": notInRecovery,
+	"pg_last_wal_receive_lsn() volatile returns pg_lsn": notInRecovery,
+	"pg_last_wal_replay_lsn() volatile returns pg_lsn":  notInRecovery,
+	"pg_last_xact_replay_timestamp() volatile returns timestamptz": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		if moment := s.State.Node.Catalog.Site().Moment; moment != 0 {
+			return types.NewInt(types.TimestampFromTime(moment.Time())), nil
+		}
+		return types.Null, nil
+	},
 
 	"pg_get_sequence_data(sequence_oid regclass) volatile returns (last_value int8, is_called bool)": (*Session).sequenceData,
 	"pg_sequence_last_value(regclass) volatile returns int8":                                         (*Session).sequenceLastValue,
@@ -168,7 +173,7 @@ func (s *Session) requestReload(ec *expr.EvalContext, _ []types.Datum) (types.Da
 	return types.True, nil
 }
 
-// notInRecovery implements the functions that describe a standby server.
+// notInRecovery implements the functions that describe the WAL of PostgreSQL's standby servers.
 func notInRecovery(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error) {
 	return types.Null, nil
 }

@@ -8,7 +8,7 @@ import (
 
 // Notify executes NOTIFY.
 func (s *Session) Notify(channel, payload string) error {
-	if s.State.Txn.AsOf != 0 {
+	if s.State.Txn.AsOf != 0 || s.State.InRecovery() {
 		return session.ReadOnlyError("NOTIFY")
 	}
 	if err := s.State.HoldInTxn(session.NotificationBytes + int64(len(payload))); err != nil {

@@ -121,6 +121,8 @@ type Config struct {
 	Recovered func(cluster string) bool
 	// Live reports whether another node seems to be alive.
 	Live func(keys.NodeID) bool
+	// Suspended, if set, reports whether no job may run, as in a standby cluster.
+	Suspended func() bool
 	// Protection returns the row that keeps the versions of a timestamp from garbage collection.
 	Protection func(name string, oldest hlc.Timestamp) (key keys.Key, value []byte)
 	// Secrets seals the credentials in payloads.
@@ -209,6 +211,13 @@ func (r *Runner) poll(ctx context.Context) (int, error) {
 	jobs, err := r.Unfinished(ctx)
 	if err != nil {
 		return 0, err
+	}
+	if r.cfg.Suspended != nil && r.cfg.Suspended() {
+		for _, t := range r.tasks {
+			t.cancel()
+		}
+		clear(r.tasks)
+		return len(jobs), nil
 	}
 	byID := make(map[uint64]*Job, len(jobs))
 	for _, j := range jobs {

@@ -326,7 +326,7 @@ func (ex *Executor) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
 	}
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
-	t := ex.state.Node.DB.Begin(txn.Options{}) // the session's transaction cannot begin before its timestamp is known
+	t := ex.state.Node.DB.Begin(txn.Options{AsOf: ex.state.Node.Catalog.Site().At}) // the session's transaction cannot begin before its timestamp is known
 	defer t.Close()
 	sink, x := &oneRow{}, ex.newContext(t, ex.state.EvalContext(nil), mem)
 	if _, err := exec.Run(ex.state.Ctx, c.Plan, &x, sink); err != nil {

@@ -40,7 +40,7 @@ func (e *Executor) sweepLoop() {
 // waiting for them.
 func (e *Executor) Sweep(ctx context.Context) error {
 	jobs, err := e.Queue.SchemaChanges(ctx)
-	if err != nil || len(jobs) == 0 {
+	if err != nil || len(jobs) == 0 || e.Config.Source.Site().ReadOnly {
 		return err
 	}
 	var holders []lease.Holder

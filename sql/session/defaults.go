@@ -98,6 +98,7 @@ func (vs *Variables) initialSettings() error {
 
 // ReloadSettings adopts the present values of ALTER SYSTEM if pg_reload_conf has asked for this, unless a transaction is open.
 func (vs *Variables) ReloadSettings() {
+	vs.reportStandby()
 	if vs.reloads == vs.state.Node.reloads.Load() || vs.state.Txn.Block != BlockNone {
 		return
 	}

@@ -33,6 +33,8 @@ func (s *State) SetModes(m *ast.TransactionModes) error {
 				return active("cannot set transaction read-write mode inside a read-only transaction")
 			case s.Txn.Queried || s.Txn.AsOf != 0:
 				return active("transaction read-write mode must be set before any query")
+			case s.InRecovery():
+				return sqlstate.New(sqlstate.FeatureNotSupported, "cannot set transaction read-write mode during recovery")
 			}
 		}
 		s.Txn.ReadOnly = *m.ReadOnly
@@ -63,7 +65,7 @@ func parseIsolation(name string) (ast.Isolation, bool) {
 // first waits for the open SERIALIZABLE writers, which could fail if the snapshot read their rows. Then it waits until the snapshot is
 // no longer uncertain.
 func (s *State) maybeTakeSafeSnapshot() {
-	if s.Txn.AsOf != 0 || !s.Txn.Deferrable || s.Txn.Isolation != kv.Serializable || !s.staysReadOnly() {
+	if s.Txn.AsOf != 0 || s.Txn.onStandby || !s.Txn.Deferrable || s.Txn.Isolation != kv.Serializable || !s.staysReadOnly() {
 		return
 	}
 	// The snapshot is right without this wait. So an error, such as a deadlock, only ends it.

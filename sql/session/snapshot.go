@@ -26,6 +26,12 @@ const StaleAgeMax = time.Minute
 // TakeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits. tables is
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
+	if s.Txn.onStandby {
+		if s.IsFirst() && !s.Txn.KV.Used() && len(s.Active) == 0 { // p may be newer than the transaction
+			s.MaybeReadStandby()
+		}
+		return nil
+	}
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
 	age := clock.AgeWithin(min(s.stalenessOf(p, tables), StaleAgeMax, cmp.Or(s.Node.GCTTL/2, StaleAgeMax)))
 	if age <= 0 {
@@ -34,7 +40,7 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 		if s.Txn.Block != BlockNone || !OnlyReadsTables(p) { // the snapshot may serve other tables than those of p
 			validFrom = s.TablesValidFrom()
 		}
-		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, validFrom))
+		t.StepStale(max(clock.Now().Add(-age), s.lastWrite, validFrom, s.Node.Catalog.Site().Since))
 	}
 	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
 		s.MayPrecede.Store(true)
@@ -204,7 +210,7 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Tim
 	case micros > now.Micros(): // the time may come from another node
 		s.Eval.Clock.Pass(hlc.FromMicros(micros))
 	}
-	return hlc.FromMicros(micros), nil
+	return hlc.FromMicros(micros), s.Node.CheckPast(hlc.FromMicros(micros))
 }
 
 // MayReadPast reports whether the current role may choose a time in the past.

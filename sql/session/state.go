@@ -70,10 +70,14 @@ func (n *Node) Reload() { n.reloads.Add(1) }
 // state.
 func (n *Node) Refuse(e *sqlstate.Error) { n.refusal.Store(e) }
 
-// Refused returns the error set by Refuse.
+// Refused returns the error set by Refuse, or that of a standby without a complete copy.
 func (n *Node) Refused() error {
 	if e := n.refusal.Load(); e != nil {
 		return new(*e)
+	}
+	if n.Catalog.Site().Copying {
+		return sqlstate.New(sqlstate.CannotConnectNow, "the standby does not have a complete copy yet").
+			WithHint("spanlite standby status shows its state.")
 	}
 	return nil
 }

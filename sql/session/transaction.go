@@ -77,7 +77,9 @@ type Txn struct {
 	TookMark bool
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
-	Numbers TxnNumbers
+	// onStandby means that KV reads at a moment of a standby (standby.go).
+	onStandby bool
+	Numbers   TxnNumbers
 }
 
 // TxnNumbers is what a transaction has told its client about the numbers of transactions.
@@ -133,7 +135,7 @@ func (t *Txn) CatchesErrors() bool {
 // StartModes sets the modes of a new transaction to the session's defaults.
 func (s *State) StartModes() {
 	s.Txn.Isolation, s.Txn.IsolationName = s.Vars.DefaultIsolation, s.Vars.DefaultIsolationName
-	s.Txn.ReadOnly = s.Vars.DefaultReadOnly
+	s.Txn.ReadOnly = s.defaultReadOnly()
 	s.Txn.Deferrable = s.Vars.DefaultDeferrable
 	s.Txn.Start(s.Eval.Clock)
 	s.Txn.Statements, s.Txn.Queried, s.Txn.CommittedSeparately = 0, false, false
@@ -164,7 +166,7 @@ func (s *State) openTxn() {
 	if s.Txn.Block == BlockNone {
 		s.StartModes()
 	}
-	s.Txn.mayRead = false
+	s.Txn.mayRead, s.Txn.onStandby = false, false
 	s.Txn.KV = s.Node.DB.Begin(txn.Options{
 		Isolation:     s.Txn.Isolation,
 		Name:          s.Vars.ApplicationName,
@@ -177,6 +179,7 @@ func (s *State) openTxn() {
 		Reserve:       s.reserveWrites,
 		Temporary:     s.Temp.store,
 	})
+	s.MaybeReadStandby()
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
 		_ = s.Txn.KV.Settle(s.Ctx, txn.ForLaterOutput) // the snapshot cannot move once the client has received results
 	}
@@ -223,7 +226,7 @@ func (s *State) HoldInTxn(n int64) error {
 // ReadOnly reports whether the current or next transaction is read-only.
 func (s *State) ReadOnly() bool {
 	if s.Txn.Block == BlockNone {
-		return s.Vars.DefaultReadOnly || s.Txn.AsOf != 0
+		return s.defaultReadOnly() || s.Txn.AsOf != 0 || s.Txn.onStandby
 	}
 	return s.Txn.ReadOnly
 }
@@ -235,7 +238,7 @@ func (s *State) ReadsPast() bool {
 	if s.Txn.Block == BlockNone {
 		deferrable = s.Vars.DefaultDeferrable
 	}
-	return s.Txn.AsOf != 0 || deferrable && s.ReadOnly()
+	return s.Txn.AsOf != 0 || s.InRecovery() || deferrable && s.ReadOnly()
 }
 
 // ReadOnlyError returns the error for a command that writes in a read-only transaction.
@@ -305,7 +308,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 // ResetTxn forgets a transaction that has ended. It keeps the modes, which AND CHAIN needs.
 func (s *State) ResetTxn() {
 	t := &s.Txn
-	t.KV, t.Catalog, t.AsOf, t.AnyReplica = nil, nil, 0, false
+	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.onStandby = nil, nil, 0, false, false
 	t.Block, t.EndsWithStatement, t.TookMark, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()

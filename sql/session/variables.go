@@ -19,6 +19,8 @@ type Variables struct {
 	onRole func(event string, role settings.Role)
 	// reloads is the value of Node.reloads for which the settings are up to date.
 	reloads uint64
+	// standby is the value of in_hot_standby.
+	standby bool
 }
 
 // NewVariables returns the variables of a session. onRole is called for SET ROLE and SET SESSION AUTHORIZATION.
@@ -35,6 +37,7 @@ func (vs *Variables) Start() error {
 		return err
 	}
 	s.Vars.AssignInternal("is_superuser", settings.OnOff(s.IsSuperuser()))
+	vs.reportStandby()
 	s.Vars.OnReport = s.Client.ParameterStatus
 	s.Client.SetConversion(&s.Vars.Conversion)
 	s.UseRole()
@@ -92,7 +95,7 @@ func (vs *Variables) reset(name string, local bool) error {
 	case "transaction_isolation":
 		return vs.assignTransactionVariable(name, vars.DefaultIsolationName)
 	case "transaction_read_only":
-		return vs.assignTransactionVariable(name, settings.OnOff(vars.DefaultReadOnly))
+		return vs.assignTransactionVariable(name, settings.OnOff(vs.state.defaultReadOnly()))
 	case "transaction_deferrable":
 		return vs.assignTransactionVariable(name, settings.OnOff(vars.DefaultDeferrable))
 	case "session_authorization":
@@ -176,7 +179,7 @@ func (vs *Variables) Get(name string) (string, error) {
 	s := vs.state
 	isolation, readOnly, deferrable := s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable
 	if s.Txn.Block == BlockNone {
-		isolation, readOnly, deferrable = s.Vars.DefaultIsolationName, s.Vars.DefaultReadOnly, s.Vars.DefaultDeferrable
+		isolation, readOnly, deferrable = s.Vars.DefaultIsolationName, s.defaultReadOnly(), s.Vars.DefaultDeferrable
 	}
 	switch strings.ToLower(name) {
 	case "transaction_isolation", "transaction isolation level":

@@ -1,9 +1,12 @@
 package utility
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
@@ -12,6 +15,9 @@ import (
 func (u *Runner) LockTables(st *ast.Lock) error {
 	if !u.State.Txn.InBlock() {
 		return sqlstate.New(sqlstate.NoActiveSQLTransaction, "LOCK TABLE can only be used in transaction blocks")
+	}
+	if u.State.InRecovery() && !slices.Contains([]string{"ACCESS SHARE", "ROW SHARE", "ROW EXCLUSIVE"}, st.Mode) {
+		return session.ReadOnlyError("LOCK TABLE")
 	}
 	u.State.EnsureTxnWithoutSnapshot()
 	level, err := change.LevelNamed(st.Mode)

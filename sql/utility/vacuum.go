@@ -24,6 +24,9 @@ func (u *Runner) Vacuum(st *ast.Vacuum) error {
 	if !st.AnalyzeOnly && !u.State.Txn.RunAlone() {
 		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot run inside a transaction block")
 	}
+	if u.State.InRecovery() {
+		return session.ReadOnlyError(ast.CommandName(st))
+	}
 	if options["analyze"] && u.State.Txn.AsOf != 0 {
 		return session.ReadOnlyError("ANALYZE")
 	}

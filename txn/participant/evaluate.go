@@ -711,7 +711,7 @@ func (e *evaluation) writeWithoutTxn(o *kv.Op, value []byte, deleted bool) error
 // writeVersion writes a version outside of transactions. Its timestamp is at least from, and above n and all reads of the key.
 func (e *evaluation) writeVersion(o *kv.Op, value []byte, deleted bool, n mvcc.Newest, from hlc.Timestamp) error {
 	ts := max(above(e.req.Cache, o.Key, from, kv.TxnID{}), n.TS.Next())
-	if err := e.covered(ts); err != nil {
+	if err := e.inTime(o, ts); err != nil {
 		return err
 	}
 	if deleted {
@@ -734,6 +734,14 @@ func (e *evaluation) covered(ts hlc.Timestamp) error {
 		return &kv.UnavailableError{RangeID: e.p.r.RangeID(), Cause: errBeyondLease}
 	}
 	return nil
+}
+
+// inTime is like covered, and also checks the deadline of a write outside of transactions.
+func (e *evaluation) inTime(o *kv.Op, ts hlc.Timestamp) error {
+	if o.Until != 0 && ts > o.Until {
+		return &kv.RetryError{Reason: kv.RetryLate}
+	}
+	return e.covered(ts)
 }
 
 var errBeyondLease = errors.New("the write's timestamp is beyond the lease")
@@ -887,7 +895,7 @@ func (e *evaluation) deleteRange(o *kv.Op) error {
 		return err
 	}
 	ts := max(e.req.Now, newest.Next(), e.deletedRead().Next())
-	if err := e.covered(ts); err != nil {
+	if err := e.inTime(o, ts); err != nil {
 		return err
 	}
 	mvcc.DeleteRange(e.write(), o.Key, o.EndKey, ts, &e.req.Stats)

@@ -115,7 +115,9 @@ type Config struct {
 	Acquired func(context.Context, *Source) error
 	// Witnesses lets leases end when their nodes die. It may be nil. Leases then end only when they expire.
 	Witnesses Witnesses
-	Logger    *slog.Logger
+	// Site is the first result of Source.Site.
+	Site   Site
+	Logger *slog.Logger
 }
 
 // Source provides the committed catalog of a node.
@@ -132,6 +134,9 @@ type Source struct {
 	// sole is the last result of Sole.
 	sole    atomic.Bool
 	commits commits
+	// moving is locked while the snapshot and the site change together.
+	site   atomic.Pointer[Site]
+	moving sync.RWMutex
 
 	// turn is a lock that protects the snapshot against concurrent changes. Sending to the channel acquires the lock. It is not a
 	// mutex, because the holder may wait for the system range for a long time, and other goroutines must be able to stop waiting
@@ -176,13 +181,16 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 	}
 	s.term.Store(&term{})
 	s.renewed.Store(new(make(chan struct{})))
-	if err := cfg.DB.Run(ctx, catalog.Bootstrap); err != nil {
-		return nil, fmt.Errorf("create the catalog: %w", err)
+	s.site.Store(&cfg.Site)
+	if !cfg.Site.ReadOnly {
+		if err := cfg.DB.Run(ctx, catalog.Bootstrap); err != nil {
+			return nil, fmt.Errorf("create the catalog: %w", err)
+		}
 	}
-	err := cfg.DB.Run(ctx, func(ctx context.Context, t catalog.Txn) error {
+	err := s.readAt(ctx, cfg.Site.At, func(ctx context.Context, t catalog.Txn) error {
 		snap, err := catalog.LoadSnapshot(ctx, t)
 		if err == nil {
-			snap.Date(cfg.DB.Now())
+			snap.Date(cmp.Or(cfg.Site.At, cfg.DB.Now()))
 			s.snapshot.Store(snap)
 		}
 		return err
@@ -275,9 +283,17 @@ func (s *Source) refreshLocked(ctx context.Context, known map[catalog.ID]catalog
 	if !s.cfg.Alone() {
 		s.EndSole() // the other node may have left again before the next call of Sole
 	}
+	if site := s.site.Load(); site.At == 0 { // the catalog of a standby moves only with its rows
+		return s.moveLocked(ctx, site, known)
+	}
+	return nil
+}
+
+// moveLocked moves the snapshot to site.At, or to the present, and sets the site. The caller holds turn.
+func (s *Source) moveLocked(ctx context.Context, site *Site, known map[catalog.ID]catalog.Row) error {
 	var next *catalog.Snapshot
 	var superseded []*catalog.Table
-	err := s.cfg.DB.Run(ctx, func(ctx context.Context, t catalog.Txn) (err error) {
+	err := s.readAt(ctx, site.At, func(ctx context.Context, t catalog.Txn) (err error) {
 		next, superseded, err = catalog.UpdateSnapshot(ctx, t, s.snapshot.Load(), known)
 		return err
 	})
@@ -285,6 +301,12 @@ func (s *Source) refreshLocked(ctx context.Context, known map[catalog.ID]catalog
 		return fmt.Errorf("refresh the catalog: %w", err)
 	}
 	s.fullAt = time.Now()
+	s.moving.Lock()
+	defer s.moving.Unlock()
+	defer s.site.Store(site)
+	if site.At != 0 {
+		s.site.Store(site) // for adopt; Site waits for the lock
+	}
 	s.adopt(next, superseded)
 	return nil
 }
@@ -293,7 +315,7 @@ func (s *Source) refreshLocked(ctx context.Context, known map[catalog.ID]catalog
 // contents of the snapshots differ. The caller holds turn.
 func (s *Source) adopt(next *catalog.Snapshot, superseded []*catalog.Table) {
 	old := s.snapshot.Load()
-	next.Date(s.cfg.DB.Now())
+	next.Date(cmp.Or(s.site.Load().At, s.cfg.DB.Now()))
 	s.snapshot.Store(next)
 	s.logUnreadable(old)
 	for _, t := range superseded {

@@ -382,6 +382,7 @@ func (e *Node) newVectorStore() *vectorindex.Store {
 	return vectorindex.New(vectorindex.Config{
 		DB: e.Config.DB, Clock: e.Config.Clock, Run: e.RunUsing, Logger: e.Log,
 		Bytes: e.Config.VectorBytes, Memory: func() vectorindex.Account { return e.Config.Memory() },
+		Suspended: func() bool { return e.Config.Source.Site().ReadOnly },
 		Table: func(id catalog.ID) *catalog.Table {
 			t, _ := e.Config.Source.Snapshot().ByID(id).(*catalog.Table)
 			if t != nil && t.Persistence == 't' {

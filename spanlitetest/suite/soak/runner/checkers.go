@@ -24,6 +24,8 @@ var checkers = []checker{
 	{"subscriber", suite + "crashtest", "TestPostgresFollowsRandomChanges", 2},
 	{"slots", suite + "crashtest", "TestSameChanges", 2},
 
+	{"standby", suite + "testcluster", "TestStandby", 4},
+
 	{"sim-hours", seededDir, "TestLong", 4},
 	{"sim", seededDir, "TestRandom", 20},
 	{"sim-scans", seededDir, "TestScans", 2},

@@ -156,7 +156,7 @@ func (a *Analyst) serve(ctx context.Context, due []catalog.ID) error {
 	}
 	var firstErr error // a failure must not affect the other tables
 	for _, t := range tables {
-		if ctx.Err() != nil || !cache.Stale(t.ID) || a.cfg.Paused {
+		if ctx.Err() != nil || !cache.Stale(t.ID) || a.cfg.Paused || a.cfg.Node.Catalog.Site().ReadOnly {
 			continue
 		}
 		err := guard.Run(func() error { return a.collect(ctx, t) }) // it evaluates indexed expressions
@@ -221,17 +221,18 @@ func (a *Analyst) LoadAll(ctx context.Context) error {
 
 // exchange informs other nodes of new statistics, and loads theirs.
 func (a *Analyst) exchange(ctx context.Context) error {
-	if a.cfg.Node.Catalog.Alone() {
+	standby := a.cfg.Node.Catalog.Site().ReadOnly // it gets statistics without an announcement
+	if a.cfg.Node.Catalog.Alone() && !standby {
 		return nil
 	}
-	if a.unannounced.Swap(false) {
+	if !standby && a.unannounced.Swap(false) {
 		if _, _, err := a.cfg.Node.DB.Increment(ctx, statisticsCounter, 1, 0, false); err != nil {
 			a.unannounced.Store(true)
 			return err
 		}
 	}
 	n, err := a.cfg.Node.Catalog.ReadCounter(ctx, statisticsCounter)
-	if err != nil || n == a.seen {
+	if err != nil || n == a.seen && !standby {
 		return err
 	}
 	var readAt hlc.Timestamp

@@ -1,0 +1,310 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+// The calls of administrators. Each one replies with a Status.
+const (
+	CallStatus  = "standby.status"
+	CallFollow  = "standby.follow"  // FollowRequest
+	CallPromote = "standby.promote" // whether to force it
+	CallForget  = "standby.forget"
+)
+
+// The calls of nodes. The requests of the last three have the Card of the standby.
+const (
+	callLook    = "standby.look"
+	callCard    = "standby.card"
+	callRead    = "standby.read"
+	callAttach  = "standby.attach"  // -> the moment from which the history is kept
+	callAdvance = "standby.advance" // -> the end of the next interval
+	callFence   = "standby.fence"   // -> a timestamp above all acknowledged writes
+)
+
+func handle[Request, Reply any](n *Node, name string, f func(context.Context, Request) (Reply, error)) {
+	n.cfg.Service.Handle(name, func(ctx context.Context, payload []byte) ([]byte, error) { return peer.Answer(ctx, payload, f) })
+}
+
+func command[Request any](n *Node, name string, f func(context.Context, Request) error) {
+	handle(n, name, func(ctx context.Context, req Request) (Status, error) {
+		n.cfg.Audit(strings.ReplaceAll(name, ".", " "), req)
+		err := f(ctx, req)
+		return n.Status(), err
+	})
+}
+
+func (n *Node) registerCalls() {
+	command(n, CallFollow, n.follow)
+	command(n, CallPromote, n.promote)
+	command(n, CallForget, n.forget)
+	handle(n, CallStatus, func(context.Context, peer.None) (Status, error) { return n.Status(), nil })
+	handle(n, callLook, func(ctx context.Context, none peer.None) (peer.None, error) {
+		return none, cmp.Or(n.Look(ctx), n.adopt(ctx))
+	})
+	handle(n, callAttach, n.handleAttach)
+	handle(n, callAdvance, n.handleAdvance)
+	handle(n, callFence, n.handleFence)
+	n.cfg.Service.Handle(callRead, n.handleRead)
+}
+
+// Status describes a pair of clusters as one node sees it.
+type Status struct {
+	// State has the Role in which the node serves. On a primary, Moment and Error are the last ones that the standby has told.
+	State
+	// Other is the role that the partner of a primary has last told.
+	Other Role `json:"other,omitempty"`
+	// Lag is the age of Moment. It is zero without a partner, and on a fenced cluster.
+	Lag time.Duration `json:"lag"`
+}
+
+// Status reads only the memory of the node.
+func (n *Node) Status() Status {
+	s, site := Status{State: *n.state.Load()}, n.catalog.Site()
+	switch {
+	case s.Copies != n.copies:
+		s.Role = Copying
+	case s.Role == Standby:
+		s.Moment = site.Moment
+	case s.Role == Primary && site.At != 0:
+		s.Role = Promoting
+	case s.Role == Primary && site.ReadOnly:
+		s.Role = Fenced
+	}
+	if c := n.heard.Load(); c != nil && !s.Role.Follows() && n.isPartner(&s.State, c) {
+		if s.Other, s.Error = c.Role, c.Error; c.Role.Follows() {
+			s.Moment = max(s.Moment, c.Moment)
+		} else if c.Term > s.Term {
+			s.Moment = c.Origin.Moment
+		}
+	}
+	if s.Partner != "" && s.Role != Fenced {
+		s.Lag = max(0, n.cfg.Clock.Peek().Sub(s.Moment))
+	}
+	return s
+}
+
+// FollowRequest makes a cluster the standby of the one at Addrs.
+type FollowRequest struct {
+	Addrs []string `json:"addrs"`
+	// LagMax is how long the primary keeps its history for the standby.
+	LagMax time.Duration `json:"lag_max"`
+	// Discard lets a former primary drop the writes that the new one lacks. Copy makes a partner copy all rows again.
+	Discard bool `json:"discard"`
+	Copy    bool `json:"copy"`
+}
+
+func (n *Node) follow(ctx context.Context, req FollowRequest) error {
+	if req.LagMax < time.Minute {
+		return errors.New("--max-lag must be at least a minute")
+	}
+	c, _, err := n.link.find(ctx, req.Addrs)
+	if err := cmp.Or(err, n.Look(ctx)); err != nil {
+		return err
+	}
+	own := n.card()
+	was := own.State
+	work, moment, err := n.planFollow(ctx, &was, c, req)
+	if err != nil {
+		return err
+	}
+	_, addr, err := n.link.find(ctx, c.Nodes)
+	if err != nil {
+		return fmt.Errorf("the primary must be reachable at its advertised addresses: %w", err)
+	}
+	own.Moment, own.LagMax = moment, req.LagMax
+	if moment, err = peer.Call[hlc.Timestamp](ctx, n.link.send, addr, callAttach, own); err != nil {
+		return err
+	}
+	_, err = n.change(ctx, func(s *State) error {
+		switch {
+		case was.Role == Fenced && s.Role.Follows() && !req.Copy: // another node was faster
+			return nil
+		case s.Role != was.Role || s.Term != was.Term || s.Partner != was.Partner:
+			return errChanged
+		case work != nil:
+			s.Role, s.Work, s.Moment, s.Origin, s.Switch = Copying, *work, moment, Origin{}, 0
+			s.Owner, s.Epoch = 0, s.Epoch+1
+		}
+		s.Partner, s.Addrs, s.LagMax, s.Term = c.Cluster.String(), c.Nodes, req.LagMax, c.Term
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	return n.announce(ctx)
+}
+
+// planFollow returns the work with which a cluster begins to follow c, or nil if it continues. moment is the timestamp from which it
+// needs the history of c, or zero if it needs all rows.
+func (n *Node) planFollow(ctx context.Context, s *State, c *Card, req FollowRequest) (work *Work, moment hlc.Timestamp, err error) {
+	now, err := n.cfg.Clock.Present(ctx)
+	work = &Work{At: cmp.Or(s.At, now)}
+	switch {
+	case err != nil:
+	case c.Cluster == n.cfg.Cluster:
+		err = errors.New("a cluster cannot follow itself: name a node of the primary, and the standby with --host")
+	case c.Role != Primary:
+		err = fmt.Errorf("the role of the other cluster is %s, not primary", c.Role)
+	case s.Partner == "":
+		err = n.checkEmpty(ctx, now)
+	case !c.Cluster.SameFamily(s.Partner):
+		err = fmt.Errorf("this cluster is the partner of cluster %s; only an empty one can follow another", s.Partner)
+	case s.Role == Promoting || !s.Role.Follows() && c.Term <= s.Term:
+		err = errors.New("this cluster was promoted last, so the other one must follow it")
+	case s.Role.Follows() && req.Copy:
+	case s.Role.Follows() && c.Cluster.String() == s.Partner:
+		return nil, s.Moment, nil
+	case !req.Copy && (c.Origin.Cluster != n.cfg.Cluster.String() || c.Cluster.String() != s.Partner):
+		err = errors.New("the clusters have no common history: add --copy, which replaces all rows of this one")
+	case !req.Discard && !c.lostNothingOf(s):
+		err = fmt.Errorf("the new primary lacks what this cluster has written after %s: save what you need, and add --discard", backup.FormatTime(c.Origin.Moment))
+	case !req.Copy:
+		work.Base, moment = c.Origin.Moment, c.Origin.At
+	}
+	return work, moment, cmp.Or(err, n.checkFormat(c), n.checkPrepared(ctx))
+}
+
+func (n *Node) checkEmpty(ctx context.Context, at hlc.Timestamp) error {
+	objects := keys.Span{Start: catalog.DescriptorKey(catalog.FirstUserID), End: catalog.DescriptorSpan().End}
+	found := func(backup.Record) error {
+		return errors.New("only an empty cluster can become a standby, but the one at --host has tables, roles or other objects")
+	}
+	return cmp.Or(n.backups.ExportRows(ctx, n.cfg.Sender, objects, at, found), n.backups.ExportRows(ctx, n.cfg.Sender, userTables, at, found))
+}
+
+func (n *Node) checkFormat(primary *Card) error {
+	if primary.Format > n.cfg.Format() {
+		return errors.New("the primary has a newer format: upgrade the standby, and finalise its upgrade")
+	}
+	return nil
+}
+
+// checkPrepared returns an error if there is a prepared transaction. The other cluster could not commit it.
+func (n *Node) checkPrepared(ctx context.Context) error {
+	list, err := catalog.PreparedTransactions(ctx, n.db)
+	for _, p := range list {
+		if rec, err := p.Record(ctx, n.db); err != nil || p.Stands(rec) {
+			return cmp.Or(err, fmt.Errorf("the prepared transaction '%s' must end first", p.GID))
+		}
+	}
+	return err
+}
+
+func (n *Node) promote(ctx context.Context, force bool) error {
+	_, err := n.change(ctx, func(s *State) error {
+		switch now := n.cfg.Clock.Now(); {
+		case s.Role == Promoting:
+		case s.Role == Standby && force:
+			s.beginPromotion(now, false)
+			s.Owner, s.Epoch = 0, s.Epoch+1
+		case s.Role == Standby:
+			if s.Switch <= s.GivenUp {
+				s.Switch = max(now, s.GivenUp+1)
+			}
+		case s.Role == Fenced && force:
+			if c, _, err := n.link.find(ctx, s.Addrs); err == nil && !c.CutOff && n.isPartner(s, c) && c.Role != Fenced {
+				return fmt.Errorf("the other cluster runs, with the role %s", c.Role)
+			}
+			s.Role, s.Term, s.Origin = Primary, max(s.Term+1, n.superseded.Load()+1, now), Origin{Since: s.Origin.Since}
+		default:
+			return fmt.Errorf("the role of the cluster at --host is %s, not standby", s.Role)
+		}
+		return nil
+	})
+	return err
+}
+
+func (n *Node) forget(ctx context.Context, _ peer.None) error {
+	_, err := n.change(ctx, func(s *State) error {
+		if !n.writable(s) {
+			return errors.New("only a primary can forget its standby")
+		}
+		s.Partner, s.Addrs, s.Moment = "", nil, 0
+		return nil
+	})
+	return err
+}
+
+func (n *Node) handleAttach(ctx context.Context, c Card) (hlc.Timestamp, error) {
+	if back, _, err := n.link.find(ctx, c.Nodes); err != nil || back.Cluster != c.Cluster {
+		return 0, fmt.Errorf("the primary cannot reach the standby at %v: %w", c.Nodes, cmp.Or(err, errors.New("another cluster answers")))
+	}
+	now, err := n.backups.LaterThanAll(ctx)
+	if err != nil {
+		return 0, err
+	}
+	s, err := n.change(ctx, func(s *State) error {
+		if !n.writable(s) {
+			return errChanged
+		}
+		if s.Partner != "" && !c.Cluster.SameFamily(s.Partner) {
+			return fmt.Errorf("the primary already has the standby %s: run 'spanlite standby forget' on the primary first", s.Partner)
+		}
+		s.Partner, s.Addrs, s.Moment, s.LagMax = c.Cluster.String(), c.Nodes, cmp.Or(c.Moment, now), c.LagMax
+		return nil
+	})
+	if err != nil {
+		return 0, err
+	}
+	n.cfg.Audit("standby attach", s.Partner)
+	return s.Moment, n.announce(ctx)
+}
+
+// checkFollower returns an error unless c is the standby of this cluster.
+func (n *Node) checkFollower(s *State, c *Card) error {
+	if s.Role.Follows() || s.Partner != c.Cluster.String() || c.Partner != n.cfg.Cluster.String() {
+		return errors.New("the primary has forgotten this standby, or one of them was recovered: run 'spanlite standby follow' again")
+	}
+	return nil
+}
+
+func (n *Node) handleAdvance(ctx context.Context, c Card) (hlc.Timestamp, error) {
+	s := n.state.Load()
+	err := n.checkFollower(s, &c)
+	if err == nil && (c.Moment.Sub(s.Moment) >= protectEvery || !slices.Equal(s.Addrs, c.Nodes)) {
+		_, err = n.change(ctx, func(s *State) error {
+			s.Moment, s.Addrs = max(s.Moment, c.Moment), c.Nodes
+			return n.checkFollower(s, &c)
+		})
+	}
+	return n.cfg.Clock.Now().Add(-behind), err
+}
+
+func (n *Node) handleFence(ctx context.Context, c Card) (hlc.Timestamp, error) {
+	if c.Role == Promoting {
+		c.Switch = hlc.Max // it cannot be given up
+	} else if err := n.checkPrepared(ctx); err != nil {
+		return 0, err
+	}
+	_, err := n.change(ctx, func(s *State) error {
+		if c.Term < s.Term {
+			return errChanged
+		}
+		if s.Role == Primary {
+			s.Role, s.Switch = Fenced, 0
+		}
+		s.Switch = max(s.Switch, c.Switch)
+		return n.checkFollower(s, &c)
+	})
+	if err != nil {
+		return 0, err
+	}
+	n.logRole(Fenced)
+	if err := cmp.Or(n.announce(ctx), n.checkPrepared(ctx)); err != nil {
+		return 0, err
+	}
+	return n.backups.LaterThanAll(ctx)
+}

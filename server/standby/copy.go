@@ -1,0 +1,317 @@
+package standby
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
+	"github.com/spanlite/spanlite/kv/changes"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/sql/catalog"
+)
+
+const (
+	// pageBytes is the size of the rows of one batch. At most pagesMax of them are written while the next one is read.
+	pageBytes, pagesMax = 512 << 10, 4
+	// checkpointBytes is the part of a full copy that a failure repeats.
+	checkpointBytes = 64 << 20
+	// writeTimeout limits a write. A new owner may have to wait so long. It grows with the work that a failure would repeat.
+	writeTimeout, writeTimeoutMax = 1500 * time.Millisecond, 10 * time.Second
+	// rowOverhead limits the number of small rows in a page.
+	rowOverhead = 64
+)
+
+var (
+	userTables = keys.Span{Start: keys.TablePrefix(nil, keys.FirstUserTable), End: keys.KeyMax}
+	systemRows = keys.Span{Start: keys.SystemMin, End: userTables.Start}
+	jobs       = catalog.SystemSpan(catalog.SysJobs)
+)
+
+// writer writes rows for the owner. Between two calls of flush, keys must not descend. The last value of a key wins.
+type writer struct {
+	o *owner
+	// target is the timestamp of the primary from which the rows are, or zero.
+	target hlc.Timestamp
+	// page has the rows that are not sent yet.
+	page  []kv.Op
+	bytes int
+	began time.Time
+	// sending has an element for each goroutine of group.
+	sending chan struct{}
+	group   errgroup.Group
+	fail    context.CancelCauseFunc
+}
+
+// write calls fn with a writer, and waits for its writes.
+func (o *owner) write(ctx context.Context, target hlc.Timestamp, fn func(context.Context, *writer) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	w := &writer{o: o, target: target, fail: fail, began: time.Now(), sending: make(chan struct{}, pagesMax)}
+	if err := fn(ctx, w); err != nil {
+		fail(err)
+		_ = w.group.Wait()
+		return context.Cause(ctx)
+	}
+	return w.flush(ctx)
+}
+
+// set writes a row as a backup has it. A nil value deletes the key.
+func (w *writer) set(ctx context.Context, key keys.Key, value []byte) error {
+	if plain, def := catalog.WithoutBranch(key, value); def != nil {
+		value = plain
+	} else if !backupjob.BelongsInBackup(key, value) {
+		value = nil
+	}
+	if last := len(w.page) - 1; last >= 0 && bytes.Equal(w.page[last].Key, key) {
+		w.page = w.page[:last]
+	} else if w.bytes >= pageBytes || last >= 0 && w.page[last].Key[0] != key[0] { // the counter of IDs precedes all tables
+		if err := w.send(ctx); err != nil {
+			return err
+		}
+	}
+	op := kv.Op{Kind: kv.OpPut, Key: keys.Clone(key), Value: bytes.Clone(value)}
+	if value == nil {
+		op.Kind = kv.OpDelete
+	}
+	w.page, w.bytes = append(w.page, op), w.bytes+len(key)+len(value)+rowOverhead
+	return nil
+}
+
+func (w *writer) adder(ctx context.Context) func(backup.Record) error {
+	return func(r backup.Record) error { return w.set(ctx, r.Key, r.Value) }
+}
+
+// send starts to write the page.
+func (w *writer) send(ctx context.Context) error {
+	page := w.page
+	if w.page, w.bytes = nil, 0; len(page) == 0 {
+		return nil
+	}
+	if err := w.start(ctx, page); err != nil || bytes.Compare(page[0].Key, keys.TableMin) >= 0 {
+		return err
+	}
+	return w.group.Wait()
+}
+
+// start sends operations in the background, with a deadline that the row has.
+func (w *writer) start(ctx context.Context, ops []kv.Op) error {
+	select {
+	case w.sending <- struct{}{}:
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	o, clock := w.o, w.o.n.cfg.Clock
+	timeout := min(writeTimeout+time.Since(w.began)/4, writeTimeoutMax) << min(o.late, 5)
+	if o.s.Deadline < clock.Now().Add(timeout*3/4) {
+		if err := o.save(ctx, func(s *State) { s.Deadline, s.Target = clock.Now().Add(timeout), max(s.Target, w.target) }); err != nil {
+			w.fail(err)
+			return err
+		}
+	}
+	for i := range ops {
+		ops[i].Until = o.s.Deadline
+	}
+	w.group.Go(func() error {
+		defer func() { <-w.sending }()
+		err := o.n.cfg.Sender.Send(ctx, &kv.Batch{Ops: ops})
+		if err != nil {
+			w.fail(err)
+		}
+		return err
+	})
+	return context.Cause(ctx)
+}
+
+// flush waits until all rows so far are written.
+func (w *writer) flush(ctx context.Context) error { return cmp.Or(w.send(ctx), w.group.Wait()) }
+
+// deleteSpan deletes a span that is above all rows since the last flush.
+func (w *writer) deleteSpan(ctx context.Context, span keys.Span) error {
+	if err := w.send(ctx); err != nil {
+		return err
+	}
+	return cmp.Or(w.start(ctx, []kv.Op{{Kind: kv.OpDeleteRange, Key: span.Start, EndKey: span.End}}), w.group.Wait())
+}
+
+// copyChanges gives each key that has changed in (after, upTo] the value that it has at upTo.
+func (w *writer) copyChanges(ctx context.Context, from remote, after, upTo hlc.Timestamp) error {
+	var branches []*branch.Definition
+	var tombstones []changes.Change // those that may cover the next key
+	secrets := false
+	err := changes.Read(ctx, from, backupjob.BackupSpan, after, upTo, func(c changes.Change) error {
+		tombstones = slices.DeleteFunc(tombstones, func(t changes.Change) bool { return bytes.Compare(t.EndKey, c.Key) <= 0 })
+		switch {
+		case !isCopiedChange(c):
+			return nil
+		case c.EndKey != nil:
+			tombstones = append(tombstones, changes.Change{EndKey: keys.Clone(c.EndKey), TS: c.TS})
+			return w.deleteSpan(ctx, keys.Span{Start: c.Key, End: c.EndKey})
+		case slices.ContainsFunc(tombstones, func(t changes.Change) bool { return t.TS >= c.TS }):
+			return nil
+		}
+		if _, def := catalog.WithoutBranch(c.Key, c.Value); def != nil && c.Previous == nil {
+			branches = append(branches, def)
+		}
+		secrets = secrets || systemRows.Contains(c.Key) && bytes.Contains(c.Value, []byte("sealed:"))
+		return w.set(ctx, c.Key, c.Value)
+	})
+	if err == nil && secrets {
+		err = w.o.n.cfg.CopyKeys(ctx, from.send, from.addr)
+	}
+	for i := 0; i < len(branches) && err == nil; i++ {
+		err = w.copyBranch(ctx, from, branches[i], upTo)
+	}
+	return err
+}
+
+// isCopiedChange is like copied. A piece of a table's range tombstone can begin at a key that is not copied.
+func isCopiedChange(c changes.Change) bool {
+	return copied(c.Key) || c.EndKey != nil && userTables.Contains(c.Key)
+}
+
+// copyBranch writes all rows of a branch, which so becomes an ordinary database.
+func (w *writer) copyBranch(ctx context.Context, from kv.Sender, def *branch.Definition, at hlc.Timestamp) error {
+	if err := w.flush(ctx); err != nil {
+		return err
+	}
+	return w.o.n.backups.ExportBranch(ctx, from, def, at, w.adder(ctx))
+}
+
+// copyBranches calls copyBranch for all branches, and writes their descriptors.
+func (w *writer) copyBranches(ctx context.Context, from kv.Sender, at hlc.Timestamp) error {
+	return w.o.n.backups.ExportRows(ctx, from, catalog.DescriptorSpan(), at, func(r backup.Record) error {
+		if _, def := catalog.WithoutBranch(r.Key, r.Value); def != nil {
+			return cmp.Or(w.copyBranch(ctx, from, def, at), w.flush(ctx), w.set(ctx, r.Key, r.Value))
+		}
+		return nil
+	})
+}
+
+// copyAll replaces all rows by those of the primary.
+func (o *owner) copyAll(ctx context.Context, from remote) error {
+	at := o.s.Moment
+	if err := changes.AwaitPrepared(ctx, from, systemRows, at); err != nil {
+		return err
+	}
+	return o.write(ctx, 0, func(ctx context.Context, w *writer) error {
+		if o.s.Resume == nil {
+			if err := w.clear(ctx); err != nil {
+				return err
+			}
+		}
+		rest, unsaved := backupjob.BackupSpan, checkpointBytes
+		if o.s.Resume != nil {
+			rest.Start = o.s.Resume
+		}
+		err := o.n.backups.ExportRows(ctx, from, rest, at, func(r backup.Record) error {
+			if unsaved += len(r.Key) + len(r.Value); unsaved > checkpointBytes {
+				unsaved = 0
+				if err := w.flush(ctx); err != nil {
+					return err
+				}
+				if err := o.save(ctx, func(s *State) { s.Resume, s.Error = keys.Clone(r.Key), "" }); err != nil {
+					return err
+				}
+			}
+			return w.set(ctx, r.Key, r.Value)
+		})
+		if err != nil {
+			return err
+		}
+		return w.copyBranches(ctx, from, at)
+	})
+}
+
+// discarding must precede the removal of own rows. It returns a view of all that has been written.
+func (o *owner) discarding(ctx context.Context) (now catalog.PastTxn, err error) {
+	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
+		used, err := usedIDs(ctx, t)
+		s.UsedIDs = max(s.UsedIDs, used)
+		return err
+	})
+	if now.Sender = o.n.cfg.Sender; err == nil {
+		now.At, err = o.settle(ctx, 0)
+	}
+	return now, err
+}
+
+// clear deletes all rows that a primary provides. It leaves no tombstone on the keys of future tables.
+func (w *writer) clear(ctx context.Context) error {
+	now, err := w.o.discarding(ctx)
+	if err != nil {
+		return err
+	}
+	err = catalog.ScanAll(ctx, now, systemRows, func(key, _ []byte) error {
+		if !copied(key) {
+			return nil
+		}
+		return w.set(ctx, key, nil)
+	})
+	for start := userTables.Start; start != nil && err == nil; {
+		var rows kv.Rows
+		start, err = now.ScanPage(ctx, start, userTables.End, 1, &rows)
+		if key, _, _, _, ok := rows.Next(0); ok && err == nil {
+			table, _, _ := keys.DecodeTable(key)
+			span := tableSpan(table, table)
+			start, err = span.End, w.deleteSpan(ctx, span)
+		}
+	}
+	return err
+}
+
+func tableSpan(first, last uint32) keys.Span {
+	return keys.Span{Start: keys.TablePrefix(nil, first), End: keys.PrefixEnd(keys.TablePrefix(nil, last))}
+}
+
+// rewind gives all keys the values that a backup at base would have. It reads only this cluster's history since then, and its branches.
+func (o *owner) rewind(ctx context.Context, base hlc.Timestamp) error {
+	now, err := o.discarding(ctx)
+	if err != nil {
+		return err
+	}
+	return o.write(ctx, 0, func(ctx context.Context, w *writer) error {
+		deleted, branched, err := w.undoVersions(ctx, base, now.At)
+		for i := 0; i < len(deleted) && err == nil; i++ {
+			err = cmp.Or(o.n.backups.ExportRows(ctx, now.Sender, deleted[i], base, w.adder(ctx)), w.flush(ctx))
+		}
+		for i := 0; i < len(branched) && err == nil; i++ { // a later branch can have filled its keys below base
+			err = w.deleteSpan(ctx, branched[i])
+		}
+		if err != nil {
+			return err
+		}
+		// set drops the jobs that stay with their cluster.
+		err = catalog.ScanAll(ctx, catalog.PastTxn{Sender: now.Sender, At: base}, jobs, func(key, value []byte) error { return w.set(ctx, key, value) })
+		return cmp.Or(err, w.copyBranches(ctx, now.Sender, base))
+	})
+}
+
+// undoVersions gives each key with a version in (base, now] the value before its first one. It returns the spans of range tombstones, for
+// which this is not enough, and those of new branches.
+func (w *writer) undoVersions(ctx context.Context, base, now hlc.Timestamp) (deleted, branched []keys.Span, err error) {
+	var last keys.Key
+	err = changes.Read(ctx, w.o.n.cfg.Sender, backupjob.BackupSpan, base, now, func(c changes.Change) error {
+		switch {
+		case !isCopiedChange(c):
+		case c.EndKey != nil:
+			deleted = append(deleted, keys.Span{Start: keys.Clone(c.Key), End: keys.Clone(c.EndKey)})
+		case !bytes.Equal(c.Key, last):
+			if _, def := catalog.WithoutBranch(c.Key, c.Value); def != nil && c.Previous == nil && len(def.Indexes) > 0 {
+				branched = append(branched, tableSpan(def.Tables()))
+			}
+			last = append(last[:0], c.Key...)
+			return w.set(ctx, c.Key, c.Previous)
+		}
+		return nil
+	})
+	return deleted, branched, cmp.Or(err, w.flush(ctx))
+}

@@ -1,0 +1,64 @@
+package standby
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// gate is the kv.Sender of a node's transactions. Sessions and jobs refuse most writes themselves, but only the gate sees all.
+type gate struct {
+	*branch.Sender
+	n *Node
+}
+
+// Gate returns a sender that refuses writes unless the cluster is the primary.
+func (n *Node) Gate(rows *branch.Sender) kv.Sender { return &gate{rows, n} }
+
+type passKey struct{}
+
+// passing returns a context whose batches pass the gate.
+func passing(ctx context.Context) context.Context { return context.WithValue(ctx, passKey{}, true) }
+
+// Send implements kv.Sender.
+func (g *gate) Send(ctx context.Context, b *kv.Batch) error {
+	for {
+		s := g.n.state.Load()
+		writable := g.n.writable(s)
+		switch {
+		case writable && (s.Partner == "" || g.n.cfg.Clock.Physical()-g.n.asked.Load() < askedAgeMax.Microseconds()):
+			return g.Sender.Send(ctx, b)
+		case ctx.Value(passKey{}) != nil, !slices.ContainsFunc(b.Ops, writesData):
+			return g.Sender.Send(ctx, b)
+		case !writable || g.n.closed.Load():
+			return sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot write, because this cluster is not the primary").
+				WithHint("spanlite standby status shows the other cluster.")
+		}
+		// The process has stood still. The standby may have been promoted meanwhile.
+		if err := kv.Sleep(ctx, retryPause); err != nil {
+			return err
+		}
+	}
+}
+
+var slots = catalog.SystemSpan(catalog.SysSlots)
+
+// writesData reports whether an operation changes rows that a standby copies, or a replication slot.
+func writesData(o kv.Op) bool {
+	if o.Kind == kv.OpIncrement && o.Delta == 0 && o.Ahead > 0 { // it reads a sequence
+		return false
+	}
+	rows := o.Kind.RowUse() == kv.WritesRow || o.Kind.Effect() == kv.AddsRows || o.Kind == kv.OpDeleteRange || o.Kind == kv.OpClear
+	return rows && (copied(o.Key) || slots.Contains(o.Key))
+}
+
+// copied reports whether a standby gets the values of a key from its primary.
+func copied(key keys.Key) bool {
+	return backupjob.BelongsInBackup(key, nil) && !catalog.IsAdvisoryKey(key)
+}

@@ -1,0 +1,198 @@
+package standby
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/clusterversion"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/rpc"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/server/peer"
+)
+
+// Card is what a node tells about its cluster.
+type Card struct {
+	State
+	Cluster storage.ClusterID      `json:"cluster"`
+	Nodes   []string               `json:"nodes"`
+	Format  clusterversion.Version `json:"format"`
+	// CutOff says that the node lacks a quorum, so the State may be old.
+	CutOff bool `json:"cut_off,omitempty"`
+}
+
+func (n *Node) card() *Card {
+	c := &Card{State: *n.state.Load(), Cluster: n.cfg.Cluster, Format: n.cfg.Format(), CutOff: n.cfg.CutOff()}
+	for _, s := range n.cfg.Peers.Registry.DataNodes() {
+		if s.State != liveness.Decommissioned {
+			c.Nodes = append(c.Nodes, s.Addr)
+		}
+	}
+	return c
+}
+
+// lostNothingOf reports whether the promoted cluster c has all writes that the fenced cluster has acknowledged.
+func (c *Card) lostNothingOf(fenced *State) bool {
+	return c.Origin.Planned && c.Switch == fenced.Switch
+}
+
+// link keeps the connections to the other cluster. They carry no clocks. It is safe for concurrent use.
+type link struct {
+	dialer *rpc.Dialer
+
+	mu     sync.Mutex
+	lines  map[string]*rpc.Line
+	closed bool
+}
+
+// send is a peer.Transport. It repeats a call if an old connection has broken, so all calls must be idempotent.
+func (l *link) send(ctx context.Context, addr, name string, payload []byte) ([]byte, error) {
+	for again := true; ; again = false {
+		line, err := l.line(addr)
+		if err != nil {
+			return nil, err
+		}
+		reply, err := line.Call(ctx, name, payload)
+		if e, ok := errors.AsType[*kv.RemoteError](err); ok {
+			return nil, fmt.Errorf("%s: %s", addr, e.Message)
+		}
+		if !backupjob.IsA[*rpc.CallError](err) || errors.Is(ctx.Err(), context.Canceled) {
+			return reply, err
+		}
+		if l.drop(addr, line); !again || ctx.Err() != nil {
+			return nil, err
+		}
+	}
+}
+
+func (l *link) line(addr string) (line *rpc.Line, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.closed {
+		return nil, net.ErrClosed
+	}
+	if line = l.lines[addr]; line == nil {
+		if line, err = l.dialer.Line(addr); err == nil {
+			l.lines[addr] = line
+		}
+	}
+	return line, err
+}
+
+func (l *link) drop(addr string, line *rpc.Line) {
+	defer line.Close()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.lines[addr] == line {
+		delete(l.lines, addr)
+	}
+}
+
+func (l *link) close() {
+	l.mu.Lock()
+	lines := l.lines
+	l.lines, l.closed = nil, true
+	l.mu.Unlock()
+	for _, line := range lines {
+		line.Close()
+	}
+}
+
+// find asks all addresses at once. It returns the first answer of a node with a quorum, or else any answer.
+func (l *link) find(ctx context.Context, addrs []string) (found *Card, at string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	for _, addr := range addrs {
+		wg.Go(func() {
+			c, failure := peer.Call[Card](ctx, l.send, addr, callCard, peer.None{})
+			mu.Lock()
+			defer mu.Unlock()
+			if failure != nil {
+				err = cmp.Or(err, failure)
+			} else if found == nil || found.CutOff {
+				if found, at = &c, addr; !c.CutOff {
+					cancel()
+				}
+			}
+		})
+	}
+	if wg.Wait(); found == nil {
+		return nil, "", fmt.Errorf("no node of the other cluster answers: %w", cmp.Or(err, errors.New("no address")))
+	}
+	return found, at, nil
+}
+
+// remote is a node of the primary. As a kv.Sender, it reads at timestamps in the past.
+type remote struct {
+	link *link
+	addr string
+	card *Card
+}
+
+// send is like link.send, for calls that may take long. It gives up if the node is silent or cut off.
+func (r remote) send(ctx context.Context, addr, name string, payload []byte) ([]byte, error) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel(nil)
+	wg.Go(func() {
+		for kv.Sleep(ctx, askPause) == nil {
+			if c, _, err := r.link.find(ctx, []string{addr}); err != nil || c.CutOff {
+				cancel(fmt.Errorf("%s is silent, or cut off from its cluster", addr))
+			}
+		}
+	})
+	reply, err := r.link.send(ctx, addr, name, payload)
+	if err != nil {
+		err = cmp.Or(context.Cause(ctx), err)
+	}
+	return reply, err
+}
+
+// readWait limits the wait for a transaction, so that operators see the reason of a lag.
+const readWait = 10 * time.Second
+
+// Send implements kv.Sender. The request is the ID of the primary, followed by the batch.
+func (r remote) Send(ctx context.Context, b *kv.Batch) error {
+	b.LockTimeoutMicros = readWait.Microseconds()
+	reply, err := r.send(ctx, r.addr, callRead, kv.Codec{}.AppendBatch(slices.Clone(r.card.Cluster[:]), b))
+	if err != nil {
+		return err
+	}
+	result, err := kv.Codec{}.DecodeReply(reply, b)
+	if backupjob.IsA[*kv.LockNotAvailableError](result) {
+		return errors.New("a transaction of the primary must end first; pg_prepared_xacts probably lists it")
+	}
+	return cmp.Or(err, result)
+}
+
+// handleRead answers remote.Send.
+func (n *Node) handleRead(ctx context.Context, payload []byte) ([]byte, error) {
+	payload, ok := bytes.CutPrefix(payload, n.cfg.Cluster[:])
+	if !ok {
+		return nil, errors.New("this node belongs to another cluster")
+	}
+	var b kv.Batch
+	if err := (kv.Codec{}).DecodeBatch(payload, &b); err != nil {
+		return nil, err
+	}
+	if b.Txn != nil || slices.ContainsFunc(b.Ops, func(o kv.Op) bool { return o.Kind.IsWrite() }) {
+		return nil, errors.New("a standby only reads")
+	}
+	if err := n.cfg.Clock.WaitUntil(ctx, b.ReadTS); err != nil {
+		return nil, err
+	}
+	b.Now = 0
+	return kv.Codec{}.AppendReply(nil, &b, n.cfg.Sender.Send(ctx, &b)), nil
+}

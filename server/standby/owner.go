@@ -1,0 +1,308 @@
+package standby
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/branch"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+)
+
+const (
+	// intervalMax limits the history that one round reads, and so the work that a failure repeats.
+	intervalMax = 5 * time.Minute
+	// A planned switch fences the primary only if the standby is at most switchLagMax behind. It is given up after switchTimeout.
+	switchLagMax, switchTimeout = 3 * time.Second, 30 * time.Second
+)
+
+// owner does the work of a cluster that follows. One goroutine uses it.
+type owner struct {
+	n *Node
+	// epoch is the last one that this process has claimed. s is the row as the owner has last read or written it.
+	epoch uint64
+	s     *State
+	// late counts the attempts that have missed their deadlines since the last success.
+	late int
+}
+
+var errTaken = errors.New("another node continues the work")
+
+// maybeWork does the next step, unless a live node is the owner.
+func (o *owner) maybeWork(ctx context.Context) error {
+	n, self := o.n, o.n.cfg.Peers.Self
+	if o.s = n.state.Load(); o.s.Owner != self && n.cfg.Live(o.s.Owner) {
+		return nil
+	}
+	if o.s.Epoch != o.epoch {
+		s, err := n.change(ctx, func(s *State) error {
+			if s.Epoch != o.s.Epoch || !s.Role.Follows() {
+				return errTaken
+			}
+			s.Owner, s.Epoch = self, s.Epoch+1
+			return nil
+		})
+		if err != nil {
+			return unlessTaken(err)
+		}
+		o.s, o.epoch = s, s.Epoch
+	}
+	err := o.attempt(ctx)
+	if unlessTaken(err) == nil || ctx.Err() != nil {
+		o.late = 0
+		return nil
+	}
+	if kv.IsLate(err) {
+		o.late++
+	}
+	if backupjob.IsA[*kv.BeforeGCError](err) {
+		err = errors.New("the history that the standby needs is gone: run 'spanlite standby follow --copy'")
+	}
+	// The outcome of a write may be unknown. So the next attempt claims a new epoch, and reads the row again.
+	defer func() { o.epoch = 0 }()
+	return cmp.Or(unlessTaken(o.save(ctx, func(s *State) {
+		if s.Error = err.Error(); s.Role == Standby && s.Switch > s.GivenUp {
+			s.GivenUp, s.Refusal = s.Switch, s.Error
+		}
+	})), err)
+}
+
+func unlessTaken(err error) error {
+	if errors.Is(err, errTaken) {
+		return nil
+	}
+	return err
+}
+
+// attempt does the work of the role, until the epoch ends.
+func (o *owner) attempt(ctx context.Context) (err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() {
+		_ = o.n.await(ctx, func(s *State) bool { return s.Epoch != o.epoch })
+		cancel()
+	})
+	if err := o.n.cfg.Clock.WaitUntil(ctx, o.s.Deadline.Next()); err != nil {
+		return err
+	}
+	switch o.s.Role {
+	case Copying:
+		err = o.begin(ctx)
+	case Standby:
+		err = o.round(ctx)
+	}
+	if err == nil && o.s.Role == Promoting {
+		err = o.promote(ctx)
+	}
+	if ctx.Err() != nil {
+		return errTaken
+	}
+	return err
+}
+
+// update is like Node.update, but fails if the epoch has ended.
+func (o *owner) update(ctx context.Context, fn func(context.Context, catalog.Txn, *State) error) error {
+	s, err := o.n.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
+		if s.Epoch != o.epoch || !s.Role.Follows() {
+			return errTaken
+		}
+		return fn(ctx, t, s)
+	})
+	if err == nil {
+		o.s = s
+	}
+	return err
+}
+
+func (o *owner) save(ctx context.Context, fn func(*State)) error {
+	return o.update(ctx, func(_ context.Context, _ catalog.Txn, s *State) error {
+		fn(s)
+		return nil
+	})
+}
+
+// connect finds a node of the primary, and returns the timestamp up to which its history should be read.
+func (o *owner) connect(ctx context.Context) (r remote, upTo hlc.Timestamp, err error) {
+	r.link = &o.n.link
+	if r.card, r.addr, err = r.link.find(ctx, o.s.Addrs); err != nil {
+		return r, 0, err
+	}
+	upTo, err = peer.Call[hlc.Timestamp](ctx, r.send, r.addr, callAdvance, o.n.card())
+	return r, upTo, cmp.Or(err, o.n.checkFormat(r.card))
+}
+
+// settle returns a timestamp above all writes so far. It is also above moment, because rows contain timestamps of the primary.
+func (o *owner) settle(ctx context.Context, moment hlc.Timestamp) (hlc.Timestamp, error) {
+	if err := o.n.cfg.Clock.WaitUntil(ctx, moment); err != nil {
+		return 0, err
+	}
+	return o.n.cfg.Clock.Present(ctx)
+}
+
+// begin gives a cluster the rows of its first moment.
+func (o *owner) begin(ctx context.Context) error {
+	r, _, err := o.connect(ctx)
+	if err := cmp.Or(err, o.n.announce(ctx)); err != nil {
+		return err
+	}
+	if err := o.n.cfg.CopyKeys(ctx, r.send, r.addr); err != nil {
+		return err
+	}
+	if o.s.Base != 0 {
+		err = o.rewind(ctx, o.s.Base)
+	} else {
+		err = o.copyAll(ctx, r)
+	}
+	if err != nil {
+		return err
+	}
+	at, err := o.settle(ctx, o.s.Moment)
+	if err != nil {
+		return err
+	}
+	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
+		s.Role, s.Work, s.Copies, s.Deadline = Standby, Work{At: at}, s.Copies+1, 0
+		return dropReaders(ctx, t)
+	})
+	if err == nil {
+		o.n.logRole(Standby, "primary", o.s.Partner)
+	}
+	return err
+}
+
+// dropReaders removes the slots of a former primary, and all that keeps its history for slots, jobs and branches.
+func dropReaders(ctx context.Context, t catalog.Txn) error {
+	ofJobs, _ := liveness.LastingProtection("job/", 0)
+	ofSlots, _ := liveness.LastingProtection("slot/", 0)
+	drop := func(key, _ []byte) error {
+		if slots.Contains(key) || branch.IsPinRow(key) || bytes.HasPrefix(key, ofJobs) || bytes.HasPrefix(key, ofSlots) {
+			return t.Delete(ctx, key)
+		}
+		return nil
+	}
+	return cmp.Or(catalog.ScanAll(ctx, t, keys.Span{Start: keys.SystemMin, End: keys.SystemEnd}, drop), catalog.ScanAll(ctx, t, slots, drop))
+}
+
+// round applies the next interval. If a switch is planned, it also fences the primary and applies the rest.
+func (o *owner) round(ctx context.Context) error {
+	r, upTo, err := o.connect(ctx)
+	if err != nil {
+		return err
+	}
+	now := o.n.cfg.Clock.Now()
+	if err := o.advance(ctx, r, min(upTo, now, o.s.Moment.Add(intervalMax)), false); err != nil || o.s.Switch <= o.s.GivenUp {
+		return err
+	}
+	left := switchTimeout - now.Sub(o.s.Switch)
+	if lag := upTo.Sub(o.s.Moment) + o.n.cfg.Clock.Now().Sub(now); left <= 0 {
+		return fmt.Errorf("the standby is still %s behind", lag.Round(time.Second))
+	} else if lag > switchLagMax {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, left)
+	defer cancel()
+	if upTo, err = peer.Call[hlc.Timestamp](ctx, r.send, r.addr, callFence, o.n.card()); err != nil {
+		return err
+	}
+	return o.advance(ctx, r, upTo, true)
+}
+
+// advance applies the changes up to a timestamp, or up to that of a failed attempt, and lets sessions read them.
+func (o *owner) advance(ctx context.Context, r remote, upTo hlc.Timestamp, last bool) error {
+	upTo = max(hlc.FromMicros(upTo.Micros()), o.s.Target, o.s.Moment)
+	if err := o.write(ctx, upTo, func(ctx context.Context, w *writer) error { return w.copyChanges(ctx, r, o.s.Moment, upTo) }); err != nil {
+		return err
+	}
+	at, err := o.settle(ctx, upTo)
+	if err != nil {
+		return err
+	}
+	err = o.save(ctx, func(s *State) {
+		s.Moment, s.Work, s.Deadline, s.Addrs, s.Term = upTo, Work{At: at}, 0, r.card.Nodes, max(s.Term, r.card.Term)
+		if last {
+			s.beginPromotion(at, true)
+		}
+	})
+	return cmp.Or(err, o.n.adopt(ctx))
+}
+
+// promote makes the cluster the primary, with the rows of its last complete moment.
+func (o *owner) promote(ctx context.Context) error {
+	if !o.s.Origin.Planned {
+		o.tryFence(ctx)
+	}
+	if o.s.Target != 0 {
+		if err := o.rewind(ctx, o.s.At); err != nil {
+			return err
+		}
+	}
+	since, err := o.settle(ctx, 0)
+	if err != nil {
+		return err
+	}
+	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
+		s.Role, s.Moment, s.Work, s.Origin.Since = Primary, s.At, Work{}, since
+		// A new branch needs keys without versions, so the IDs of discarded tables are skipped.
+		used, err := usedIDs(ctx, t)
+		if err == nil && used < s.UsedIDs {
+			err = t.Put(ctx, catalog.IDCounterKey(), strconv.AppendInt(nil, s.UsedIDs, 10))
+		}
+		return cmp.Or(err, adoptJobs(ctx, t, s.Origin, o.n.cfg.Cluster.String()))
+	})
+	if err != nil {
+		return err
+	}
+	o.n.logRole(Primary, "moment", backup.FormatTime(o.s.Origin.Moment), "planned", o.s.Origin.Planned)
+	return o.n.announce(ctx)
+}
+
+// tryFence fences the old primary if it answers. Otherwise it waits until a primary that stands still must ask before its next write.
+func (o *owner) tryFence(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, askedAgeMax)
+	defer cancel()
+	_, addr, err := o.n.link.find(ctx, o.s.Addrs)
+	if err == nil {
+		_, err = peer.Call[hlc.Timestamp](ctx, o.n.link.send, addr, callFence, o.n.card())
+	}
+	if err != nil {
+		<-ctx.Done()
+	}
+}
+
+func usedIDs(ctx context.Context, t catalog.Txn) (int64, error) {
+	value, found, err := t.Get(ctx, catalog.IDCounterKey(), kv.LockNone)
+	if err != nil || !found {
+		return 0, err
+	}
+	return strconv.ParseInt(string(value), 10, 64)
+}
+
+// adoptJobs lets the nodes of a promoted cluster claim the jobs of the old primary. After a loss, subscriptions stay paused, because
+// their publishers will not send the lost changes again.
+func adoptJobs(ctx context.Context, t catalog.Txn, from Origin, cluster string) error {
+	return catalog.ScanAll(ctx, t, jobs, func(key, value []byte) error {
+		j, err := job.Decode(key, value)
+		if err != nil {
+			return err
+		}
+		if j.Node, j.Process = 0, 0; j.Cluster == from.Cluster && (from.Planned || j.Kind != job.Subscription) {
+			j.Cluster = cluster
+		}
+		return t.Put(ctx, key, j.Encode())
+	})
+}
