@@ -53,7 +53,12 @@ type relationLocker struct {
 // For the relations that a view reads, role is the view's owner, or the current role if the view has security_invoker.
 func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) error {
 	coll := l.u.State.Txn.Catalog
-	if have, _ := coll.Rights().Privileges(role, rel); have&privilegesToLock(l.st.Mode) == 0 {
+	sufficient := privilegesToLock(l.st.Mode)
+	// The nodes use the tables of a bundled extension on behalf of all roles. A role that may write its own rows must not stop them.
+	if e := catalog.MemberOf(coll, rel.Head().ID); e != nil && catalog.FindAvailableExtension(e.Name) != nil && l.level > change.RowExclusiveLock {
+		sufficient = catalog.PrivMaintain
+	}
+	if have, _ := coll.Rights().Privileges(role, rel); have&sufficient == 0 {
 		return catalog.PermissionDenied(rel)
 	}
 	switch r := rel.(type) {

@@ -41,6 +41,10 @@ GRANT SELECT, DELETE ON cron.job_run_details TO PUBLIC;
 GRANT SELECT, USAGE ON cron.jobid_seq TO PUBLIC;
 GRANT SELECT ON cron.runid_seq TO PUBLIC;
 
+-- With the rights of the caller, the count would evaluate the policy for each job.
+CREATE FUNCTION cron.has_too_many(text) RETURNS boolean SECURITY DEFINER LANGUAGE sql SET search_path = pg_catalog, pg_temp AS $$
+  SELECT count(*) > 1000 FROM cron.job WHERE username = $1 $$;
+
 -- Policies are not enough, because a role with BYPASSRLS could write a job for a superuser.
 CREATE FUNCTION cron.authorize() RETURNS trigger LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
@@ -51,7 +55,7 @@ BEGIN
   ELSIF tg_op = 'INSERT' THEN
     IF new.jobid <> currval('cron.jobid_seq') THEN
       RAISE insufficient_privilege USING MESSAGE = 'must be superuser to choose the number of a job';
-    ELSIF (SELECT count(*) FROM cron.job WHERE username = current_user) > 1000 THEN
+    ELSIF cron.has_too_many(new.username) THEN
       RAISE program_limit_exceeded USING MESSAGE = 'a role can have at most 1000 jobs';
     END IF;
   END IF;

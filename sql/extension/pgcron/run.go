@@ -47,7 +47,7 @@ func (r *run) isDue(schedule string, now time.Time, zone *time.Location) bool {
 	if err != nil {
 		return false
 	}
-	if r.due = times.NextIn(time.UnixMicro(r.since), zone); r.due.IsZero() || r.due.After(now) {
+	if r.due = times.NextIn(time.UnixMicro(r.since), now, zone); r.due.IsZero() || r.due.After(now) {
 		return false
 	}
 	if now.Sub(r.due) > delayMax {

@@ -27,6 +27,8 @@ const (
 	pollInterval = time.Second
 	// runsMax limits the concurrent runs of a scheduler, as in pg_cron. runsOfRoleMax keeps one role from taking them all.
 	runsMax, runsOfRoleMax = 32, 8
+	// startsOfRoleMax limits the runs that a role begins in one second. Their bookkeeping has neither its priority nor its limits.
+	startsOfRoleMax = 16
 	// delayMax is the delay up to which each time gets its own run. After a longer one, a single run stands for all missed times.
 	delayMax = time.Minute
 )
@@ -73,6 +75,9 @@ type scheduler struct {
 
 	// running has the runs by their entries.
 	running map[string]*run
+	// starts counts the runs that each role has begun in the Unix time second.
+	starts map[string]int
+	second int64
 	// rested means that the last poll has found the launch of runs turned off.
 	rested bool
 }
@@ -117,12 +122,21 @@ func (s *scheduler) serve(ctx context.Context, attempt *job.Run) error {
 		select {
 		case <-due:
 		case r := <-s.ended:
-			failure = r.failure
-			delete(s.running, r.entry)
+			failure = s.collect(r)
 		case <-ctx.Done():
 		}
 		if stop(); ctx.Err() != nil {
 			return ctx.Err()
+		}
+	}
+}
+
+// collect forgets r and the other runs that have ended, so that one poll follows them all. It returns their first failure.
+func (s *scheduler) collect(r *run) (failure error) {
+	for ; ; r = <-s.ended {
+		delete(s.running, r.entry)
+		if failure = cmp.Or(failure, r.failure); len(s.ended) == 0 {
+			return failure
 		}
 	}
 }
@@ -211,6 +225,9 @@ func (s *scheduler) poll(ctx context.Context) error {
 	s.rested = rests
 	zone, _ := types.LoadZone(s.setting(timeZone))
 	now, ofRole := s.Clock.Date(), map[string]int{}
+	if now.Unix() != s.second {
+		s.starts, s.second = map[string]int{}, now.Unix()
+	}
 	for _, r := range s.running {
 		ofRole[r.user]++
 	}
@@ -220,8 +237,10 @@ func (s *scheduler) poll(ctx context.Context) error {
 			if schedule == "" {
 				present.cancel(errCanceled)
 			}
-		} else if !rests && len(s.running) < runsMax && ofRole[r.user] < runsOfRoleMax && (r.id != 0 || r.isDue(schedule, now, cmp.Or(zone, time.UTC))) {
+		} else if !rests && len(s.running) < runsMax && ofRole[r.user] < runsOfRoleMax && s.starts[r.user] < startsOfRoleMax &&
+			(r.id != 0 || r.isDue(schedule, now, cmp.Or(zone, time.UTC))) {
 			ofRole[r.user]++
+			s.starts[r.user]++
 			s.start(ctx, r)
 		}
 	}

@@ -124,14 +124,18 @@ func (f field) add(into *set, element string) (err error) {
 const yearsMax = 40
 
 // Next returns the first time after t in UTC, or the zero time if there is none.
-func (s Schedule) Next(t time.Time) time.Time { return s.NextIn(t, time.UTC) }
+func (s Schedule) Next(t time.Time) time.Time {
+	return s.NextIn(t, t.AddDate(yearsMax+1, 0, 0), time.UTC)
+}
 
 // NextIn is like Next for a time zone. A schedule with fixed hours has each time once, also if the zone's clocks skip or repeat it.
-func (s Schedule) NextIn(t time.Time, zone *time.Location) time.Time {
+// It gives up soon after until, so a schedule without times costs no more than another one.
+func (s Schedule) NextIn(t, until time.Time, zone *time.Location) time.Time {
 	if t = t.In(zone); s.every > 0 {
 		return t.Add(s.every).Truncate(time.Second)
 	}
-	for day := time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC); day.Year() <= t.Year()+yearsMax; day = day.Add(24 * time.Hour) {
+	until = until.Add(48 * time.Hour) // day has the zone's date, but is in UTC
+	for day := time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC); day.Before(until); day = day.Add(24 * time.Hour) {
 		if !s.months.has(int(day.Month())) {
 			day = day.AddDate(0, 0, max(0, 28-day.Day()))
 		} else if next := s.nextOn(day, t); !next.IsZero() {

@@ -33,13 +33,23 @@ func TestNext(t *testing.T) {
 	}
 }
 
+func TestSearchEnds(t *testing.T) {
+	s, err := Parse("@yearly")
+	require.NoError(t, err)
+	east := time.FixedZone("", 14*3600)
+	from, next := time.Date(2028, 1, 30, 0, 0, 0, 0, east), time.Date(2029, 1, 1, 0, 0, 0, 0, east)
+	require.Zero(t, s.NextIn(from, from, east))
+	require.Equal(t, next, s.NextIn(from, next, east))
+}
+
 func TestChangesOfClocks(t *testing.T) {
 	zone, err := time.LoadLocation("Europe/Berlin")
 	require.NoError(t, err)
 	count := func(text string, month time.Month, day int) (n int) {
 		s, err := Parse(text)
 		require.NoError(t, err)
-		for at := s.NextIn(time.Date(2027, month, day, 0, 0, 0, 0, zone), zone); at.Day() == day; at = s.NextIn(at, zone) {
+		from := time.Date(2027, month, day, 0, 0, 0, 0, zone)
+		for at := s.NextIn(from, from, zone); at.Day() == day; at = s.NextIn(at, at, zone) {
 			n++
 		}
 		return n

@@ -152,6 +152,20 @@ func TestOtherRoles(t *testing.T) {
 	n.await(messages+"; TABLE log", `INSERT 0 1; ERROR:  role "eve" is not permitted to log in; anna`)
 }
 
+func TestGreedyRole(t *testing.T) {
+	n := start(t)
+	n.want("ann", "BEGIN; LOCK cron.job IN ROW EXCLUSIVE MODE", "")
+	for _, attack := range []string{"LOCK cron.job", "LOCK cron.job_run_details IN SHARE MODE", "CREATE TEMP VIEW v AS TABLE cron.job; LOCK v"} {
+		n.want("ann", "BEGIN; "+attack, "42501")
+	}
+	n.want("ann", "SELECT count(cron.schedule('@every 99h', '')) FROM generate_series(1, 20)", "20")
+	n.tick()
+	n.await("SELECT count(end_time) >= 16 FROM cron.job_run_details", "t")
+	n.Advance(time.Second)
+	n.await("SELECT count(end_time) FROM cron.job_run_details", "20")
+	n.want("root", "SELECT count(*) FROM cron.job_state GROUP BY date_trunc('second', since) HAVING count(*) > 16", "")
+}
+
 func TestCopies(t *testing.T) {
 	n := start(t)
 	n.schedule("ann", note)
