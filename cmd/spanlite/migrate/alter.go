@@ -50,6 +50,9 @@ const guarded = ` WHEN TAG IN ('ALTER TABLE', 'ALTER INDEX', 'ALTER TYPE', 'ALTE
 // definitionStatement matches the statements that write no rows of existing tables. The stream would repeat such writes.
 var definitionStatement = regexp.MustCompile(`(?i)^\s*(ALTER|CREATE|DROP|COMMENT|GRANT|REVOKE)\s`)
 
+// lockFreeStatement matches the statements that can change the names or values in the stream without locking their tables.
+var lockFreeStatement = regexp.MustCompile(`(?is)^\s*ALTER\s+(SCHEMA|TYPE)\b.*\b(RENAME|ATTRIBUTE)\b`)
+
 // execute runs Config.Statement on both sides. The leader's transaction stays open meanwhile. Its locks keep further changes of the
 // tables out of the stream, so the follower runs the statement after all rows of the old form, and before all rows of the new one.
 func (m *migration) execute(ctx context.Context) error {
@@ -66,7 +69,7 @@ func (m *migration) execute(ctx context.Context) error {
 	leader, follower := m.leader.another(), m.follower.another()
 	defer leader.close()
 	defer follower.close()
-	want, err := m.alter(ctx, leader, defaults["search_path"])
+	want, err := m.alter(ctx, leader, defaults)
 	if err == nil {
 		err = m.drain(ctx, m.watch(ctx))
 	}
@@ -75,7 +78,7 @@ func (m *migration) execute(ctx context.Context) error {
 	}
 	var got map[string]string
 	if err == nil {
-		got, err = m.alter(ctx, follower, defaults["search_path"])
+		got, err = m.alter(ctx, follower, defaults)
 	}
 	for column, value := range want {
 		if err == nil && (strings.HasPrefix(value, "2") || got[column] != "" && value != "" && got[column] != value) {
@@ -99,15 +102,22 @@ func (m *migration) execute(ctx context.Context) error {
 
 // alter runs the statement in a transaction that it leaves open. It has the role of the source, which owns new objects. The result
 // has a sample of each new column with a default: the number of distinct values in two rows, followed by one of the values.
-func (m *migration) alter(ctx context.Context, s *session, path string) (samples map[string]string, err error) {
+func (m *migration) alter(ctx context.Context, s *session, defaults map[string]string) (samples map[string]string, err error) {
 	const columns = `SELECT attrelid || ' ' || attnum, c.oid::regclass, quote_ident(attname), (atthasdef OR attidentity <> '') AND attgenerated = ''
 		FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND attnum > 0 AND ` + withinReach
 	before, err := s.pairs(ctx, columns)
 	if err != nil {
 		return nil, err
 	}
-	err = s.exec(ctx, "BEGIN", noUserCode, "SET LOCAL lock_timeout = '5s'", "SET LOCAL ROLE "+quote.Ident(m.source.config.User),
-		"SET LOCAL search_path = "+settingValue("search_path", path))
+	begin := "BEGIN; SET LOCAL lock_timeout = '5s'"
+	if lockFreeStatement.MatchString(m.Statement) {
+		for _, t := range m.streamed {
+			begin += "; LOCK ONLY " + t.name + " IN SHARE MODE"
+		}
+	}
+	err = s.exec(ctx, begin, noUserCode, "SET LOCAL ROLE "+quote.Ident(m.source.config.User),
+		"SET LOCAL search_path = "+settingValue("search_path", defaults["search_path"]),
+		"SET LOCAL TimeZone = "+quote.Literal(defaults["TimeZone"]), "SET LOCAL DateStyle = "+quote.Literal(defaults["DateStyle"]))
 	if err != nil {
 		return nil, err
 	}

@@ -64,6 +64,9 @@ var limitedChecks = []sourceCheck{
 			OR ` + joinable + " AND r.oid IN (SELECT relowner" + outOfReach + "))"},
 	{obstacle, "Row-level security would hide rows of %s. Give the role BYPASSRLS, or run ALTER TABLE ... NO FORCE ROW LEVEL SECURITY until --finish.",
 		"SELECT c.oid::regclass FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE row_security_active(c.oid) AND " + withinReach},
+	{obstacle, "The role cannot suspend the foreign keys of %s, whose ON DELETE would act on the way back. Drop them, or get the rights of their owners.",
+		"SELECT c.oid::regclass" + outOfReach + ` AND c.oid IN (SELECT conrelid FROM pg_constraint JOIN pg_class c ON c.oid = confrelid
+		JOIN pg_namespace n ON n.oid = c.relnamespace WHERE confdeltype <> 'a' AND ` + withinReach + ")"},
 	{note, "Only a superuser can read passwords. Before the switch, run ALTER ROLE ... PASSWORD on Spanlite for: %s.",
 		"SELECT r.oid::regrole FROM pg_roles r WHERE rolcanlogin AND rolname <> session_user AND NOT " + ofProvider},
 	{note, "The provider's roles are copied without their attributes and settings, so that privileges can name them: %s. You can drop them after --finish.",

@@ -56,7 +56,7 @@ func (m *migration) relay(ctx context.Context) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	r := round{source: m.source.session, published: m.published(), position: pglogrepl.LSN(number(applied)), tables: map[uint32]*relayedTable{}}
+	r := round{source: m.source.session, target: m.target.session, published: m.published(), position: pglogrepl.LSN(number(applied)), tables: map[uint32]*relayedTable{}}
 	for _, message := range messages {
 		if err := r.add(ctx, message); err != nil {
 			return false, err
@@ -81,8 +81,8 @@ func (m *migration) relay(ctx context.Context) (more bool, err error) {
 
 // round turns the messages of pgoutput into statements.
 type round struct {
-	source    *session
-	published []string
+	source, target *session
+	published      []string
 	// position is the end of the last transaction that is applied or in statements. pending belong to the next one.
 	position            pglogrepl.LSN
 	statements, pending []string
@@ -131,6 +131,8 @@ type relayedTable struct {
 	columns []string
 	// keys has an element for each column. It is nil unless the column helps to find a row.
 	keys []*relayedKey
+	// keyless means that rows can be equal without being the same, like 1.0 and 1.00.
+	keyless bool
 }
 
 type relayedKey struct{ equals, typeName string }
@@ -145,9 +147,9 @@ SELECT attname, CASE WHEN typtype = 'b' AND typelem = 0 THEN 'OPERATOR(' || typn
 FROM a JOIN pg_type t ON t.oid = type AND typtype <> 'd'`
 
 func (r *round) describe(ctx context.Context, c *pglogrepl.RelationMessage) error {
-	t := &relayedTable{name: quote.Qualified(c.Namespace, c.RelationName), keys: make([]*relayedKey, len(c.Columns))}
+	t := &relayedTable{name: quote.Qualified(c.Namespace, c.RelationName), keys: make([]*relayedKey, len(c.Columns)), keyless: c.ReplicaIdentity == 'f'}
 	if delete(r.tables, c.RelationID); !has(r.published, t.name) {
-		return nil
+		return r.checkSkipped(ctx, t.name)
 	}
 	rows, err := r.source.query(ctx, fmt.Sprintf(keysQuery, quote.Literal(t.name)))
 	if err != nil {
@@ -166,6 +168,20 @@ func (r *round) describe(ctx context.Context, c *pglogrepl.RelationMessage) erro
 	return nil
 }
 
+// checkSkipped fails if Spanlite still publishes a table that PostgreSQL lacks, as after a rename on one side. No copy would make up
+// for its changes.
+func (r *round) checkSkipped(ctx context.Context, table string) error {
+	published, err := r.target.names(ctx, publicationQuery)
+	if err != nil || !has(published, table) {
+		return err
+	}
+	present, err := r.source.relations(ctx, "c.relkind = 'r'")
+	if err != nil || has(present, table) {
+		return err
+	}
+	return fmt.Errorf("there are changes of %s; give this table its name and owner again on PostgreSQL, or drop it on Spanlite", table)
+}
+
 // statement replaces the row old by another one. Each may be nil. If both are, it deletes all rows.
 // An update is a delete and an insert, because UPDATE cannot set an identity column.
 func (t *relayedTable) statement(old, row *pglogrepl.TupleData) string {
@@ -176,7 +192,10 @@ func (t *relayedTable) statement(old, row *pglogrepl.TupleData) string {
 			if k := t.keys[i]; k != nil && c.DataType == pglogrepl.TupleDataTypeNull {
 				conditions = append(conditions, t.columns[i]+" IS NOT DISTINCT FROM NULL")
 			} else if k != nil {
-				conditions = append(conditions, fmt.Sprintf("%s::%s %s %s::%[2]s", t.columns[i], k.typeName, k.equals, quote.Literal(string(c.Data))))
+				column, value := t.columns[i]+"::"+k.typeName, quote.Literal(string(c.Data))+"::"+k.typeName
+				if conditions = append(conditions, column+" "+k.equals+" "+value); t.keyless {
+					conditions = append(conditions, "concat("+column+`) COLLATE "C" = concat(`+value+")")
+				}
 			}
 		}
 		remove += " WHERE ctid = (SELECT ctid FROM ONLY " + t.name + " WHERE " + strings.Join(conditions, " AND ") + " LIMIT 1)"

@@ -50,9 +50,12 @@ func migrateWithoutSuperuser(t *testing.T, subscribes bool) {
 	if subscribes {
 		do(provider, "GRANT pg_create_subscription TO rds_superuser")
 	}
-	m.run("--accept", 3, "would hide rows of shop.private")
+	do(provider, "ALTER TABLE service.beat ADD person int REFERENCES shop.person ON DELETE CASCADE")
+	m.run("--accept", 3, "would hide rows of shop.private", "cannot suspend the foreign keys of service.beat")
+	do(provider, "ALTER TABLE service.beat DROP person; ALTER ROLE admin SET TimeZone = 'Asia/Tokyo'")
 	do(m.source, `CREATE ROLE clerk LOGIN; GRANT CONNECT ON DATABASE shop TO clerk; SET ROLE app; ALTER TABLE private NO FORCE ROW LEVEL SECURITY;
 		CREATE TABLE tree (id citext PRIMARY KEY, parent citext REFERENCES tree ON UPDATE CASCADE, body text); COMMENT ON CONSTRAINT tree_parent_fkey ON tree IS 'up';
+		CREATE TABLE twin (n numeric, at timestamp DEFAULT '2020-01-01'); INSERT INTO twin VALUES (1.0), (1.00);
 		CREATE UNLOGGED TABLE leaf (tree citext REFERENCES tree ON UPDATE CASCADE); ALTER TABLE event ADD person int REFERENCES person`)
 
 	source, err := url.Parse(m.source)
@@ -90,6 +93,19 @@ func migrateWithoutSuperuser(t *testing.T, subscribes bool) {
 	m.run("--execute=ALTER TABLE entry ADD at timestamptz DEFAULT now()", 1, "no side has been changed: the rows would get other values")
 	m.run("--execute=ALTER TABLE entry ADD note text DEFAULT 'none'", 0)
 	m.run("--execute=ALTER TABLE entry RENAME note TO remark", 0)
+	if !subscribes { // PostgreSQL's subscriber deletes any equal row
+		do(application, "DELETE FROM twin WHERE scale(n) = 2")
+		do(m.source, "BEGIN READ WRITE; ALTER TABLE twin RENAME TO other; COMMIT")
+		m.run("", 1, "there are changes of shop.twin")
+		do(m.source, "BEGIN READ WRITE; ALTER TABLE other RENAME TO twin; COMMIT")
+		writer, err := pgconn.Connect(ctx, application)
+		require.NoError(t, err)
+		require.NoError(t, writer.Exec(ctx, "BEGIN; DELETE FROM twin").Close())
+		m.run("--execute=ALTER SCHEMA shop RENAME TO store", 1, "no side has been changed")
+		require.NoError(t, writer.Close(ctx))
+		m.run("--execute=ALTER TABLE twin ALTER at TYPE timestamptz", 0)
+		require.Equal(t, "1.0|2020-01-01 00:00:00+09\n", answer(m.source, "TABLE twin"))
+	}
 	m.run("--execute=CREATE TABLE late (id int PRIMARY KEY REFERENCES person)", 0)
 	do(m.target, "INSERT INTO late VALUES (1); UPDATE entry SET remark = 'new' WHERE id < 9; DELETE FROM tree WHERE id = 'b'")
 	require.Contains(t, answer(m.source, "BEGIN READ WRITE; DELETE FROM entry"), "25006: cannot write")
