@@ -465,3 +465,37 @@ func TestStandbyRules(t *testing.T) {
 		a.await(func(s standby.Status) bool { return strings.Contains(s.Error, "forgotten") })
 	})
 }
+
+// TestStandbyJobs shows that scheduled SQL runs only on the primary, also after a switch that is given up, and in a smaller cluster.
+func TestStandbyJobs(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 1, 3, 1)
+		_, err := a.try(t.Context(), 3, "defaultdb", "CREATE EXTENSION pg_cron", "CREATE TABLE run (at timestamptz DEFAULT now())",
+			"SELECT cron.schedule('1 second', 'INSERT INTO run DEFAULT VALUES')")
+		require.NoError(t, errors.Join(err, b.follow(standby.FollowRequest{})))
+		const count = "SELECT count(*) FROM run"
+		runs := func(s *standbySite) bool {
+			lines := s.run("defaultdb", count, "SELECT pg_sleep(15)", count)
+			return lines[0] != lines[2]
+		}
+		var wg sync.WaitGroup
+		for node := 1; node <= 3; node++ {
+			a.Net.Slow(cluster.HostName(node), "abroad1", 300*time.Millisecond)
+		}
+		wg.Go(func() {
+			_, err := b.admin(1).Promote(b.ctx(), false)
+			assert.ErrorContains(t, err, "the roles have not changed")
+		})
+		a.await(func(s standby.Status) bool { return s.Role == standby.Fenced })
+		a.Net.Partition([]string{"n1", "n2", "n3"}, []string{"abroad1"})
+		b.Net.Partition([]string{"n1"}, []string{"abroad1", "abroad2", "abroad3"})
+		wg.Wait()
+		require.Equal(t, []bool{false, false}, []bool{runs(a), runs(b)})
+		a.Heal()
+		b.Heal()
+		a.await(func(s standby.Status) bool { return s.Role == standby.Primary })
+		require.True(t, runs(a))
+		switchRoles(rand.New(rand.NewPCG(1, 1)), a, b, false)
+		require.True(t, runs(b))
+	})
+}
