@@ -178,8 +178,8 @@ func (s *Server) register(c *conn, secretBytes int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
-		// Clients store the process ID as a signed integer, so it must be positive. It includes the node's slot (keys.NodeID.Slot), which makes it
-		// unique in the cluster.
+		// Clients store the process ID as a signed integer, so it must be positive. It includes the node's slot (keys.NodeID.Slot),
+		// which makes it unique in the cluster.
 		pid := c.backend.Node&(1<<10-1)<<21 | s.nextPID.Add(1)&(1<<21-1)
 		if _, taken := s.mu.cancelKeys[pid]; pid != 0 && !taken {
 			c.pid = pid

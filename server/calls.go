@@ -42,6 +42,8 @@ const (
 	callStats    = "sql.stats"    // sql.StatisticsRequest -> sql.Statistics
 	callSignal   = "sql.signal"   // host.SignalRequest -> host.SignalResult
 
+	callWakeJobs = "jobs.wake" // looks for new jobs
+
 	callJoinToken    = "join.token"    // -> string
 	callSecretKeys   = "secret.keys"   // []secret.Key -> []secret.Key
 	callSecretRotate = "secret.rotate" // -> string
@@ -68,6 +70,7 @@ const (
 	callNodeDecommission = "node.decommission" // nodeRequest -> NodeState
 	callNodeRebuild      = "node.rebuild"      // nodeRequest -> rebuildReply
 	callNodeRecommission = "node.recommission" // nodeRequest -> NodeState
+	callNodeRemoved      = "node.removed"      // keys.NodeID -> bool
 	callNodesChanged     = "node.changed"      // reads the states of the nodes
 	callNodeReport       = "node.report"       // reportRequest -> []report.File
 	callClusterReport    = "cluster.report"    // -> []report.File
@@ -150,7 +153,7 @@ func (c *cluster) registerCalls() {
 	handle(calls, callNodeStatus, noRequest(c.Nodes))
 	handle(calls, callRangeList, noRequest(c.listRanges))
 	handle(calls, callWithdrawal, c.witnesses.handleWithdrawal)
-	handle(calls, callRemoved, c.handleRemoved)
+	handle(calls, callNodeRemoved, c.handleRemoved)
 	handle(calls, clock.Call, func(context.Context, none) (hlc.Stamp, error) { return c.clock.Stamp(), nil })
 	handle(calls, callSnapshot, func(context.Context, none) (held hlc.Timestamp, _ error) {
 		if g := c.proc.upper.gateway.Load(); g != nil {

@@ -191,6 +191,7 @@ type Simulation struct {
 	hooks     testHooks
 }
 
+// testHooks are set only by the tests of this package.
 type testHooks struct {
 	// beforeAccount is called before a schema change or a vector index opens an account of memory, for tests. It may be nil.
 	beforeAccount func()

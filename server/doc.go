@@ -30,6 +30,7 @@
 //	Synchronizer.Run      maintains the interval of the cluster's time (kv/timesync)
 //	watchForRecovery      ends the node if the others were recovered without it
 //	sweepGatewayNodes     removes the gateway nodes that have ended (gatewaynode.go)
+//	convertFiles          gives the files of an encrypted store the newest key
 //	keepBallast           creates the ballast file
 //	retention.Keeper.Run  limits the history of a node in memory
 //	protectSnapshots      keeps the old versions that long transactions read

@@ -37,7 +37,8 @@ func (f *folder) unlock(ctx context.Context, source encryption.Source) (storeKey
 	if err != nil {
 		return nil, fmt.Errorf("--store=%s: %w", f.dir, err)
 	}
-	if f.data = f.fs; source != nil {
+	f.data = f.fs
+	if source != nil {
 		f.data, f.encrypted, f.rotated = e, e, make(chan struct{}, 1)
 	}
 	return storeKeys, nil

@@ -161,7 +161,7 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	})
 	g.schemaLocks = schemaLocks
 	c.net.handleSchemaLocks(schemaLocks)
-	g.catalog, err = openPatiently(ctx, lease.Open, lease.Config{
+	g.catalog, err = openWithRetry(ctx, lease.Open, lease.Config{
 		DB: catalogDB, Node: c.identity.Node, Virtual: system.NewSchemas(g.clusterViews(d)...), Logger: p.log,
 		Alone: c.alone, Witnesses: &c.witnesses, Site: g.standby.Site(),
 		Acquired: func(ctx context.Context, src *lease.Source) error {
@@ -183,8 +183,8 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	return nil
 }
 
-// openPatiently repeats open while it fails for lack of a leaseholder. The other nodes may restart together with this one.
-func openPatiently[Config, Part any](ctx context.Context, open func(context.Context, Config) (Part, error), cfg Config) (Part, error) {
+// openWithRetry repeats open while it fails for lack of a leaseholder. The other nodes may restart together with this one.
+func openWithRetry[Config, Part any](ctx context.Context, open func(context.Context, Config) (Part, error), cfg Config) (Part, error) {
 	for {
 		part, err := open(ctx, cfg)
 		if _, unavailable := errors.AsType[*kv.UnavailableError](err); !unavailable && !kv.IsAmbiguous(err) || kv.Sleep(ctx, joinInterval) != nil {

@@ -22,19 +22,19 @@ import (
 // locks. Each of its starts joins the cluster with a new id, and the other nodes must forget the old one:
 //
 //  1. At a stop, it marks itself as decommissioned. Nobody waits for it from then on.
-//  2. When it has been silent for gatewayPatience and has no catalog lease, one node deletes its record.
+//  2. When it has been silent for gatewaySilenceMax and has no catalog lease, one node deletes its record.
 //  3. Each node notices this in its registry, and frees its connections and its state (cluster.forget).
 //
 // The process may only have been paused or cut off. It then needs a new catalog lease before it can commit anything. It gets none
 // without its record (confirmMembership), and starts again as a new node (rejoinIfRemoved).
 
 const (
-	// gatewayPatience is longer than a catalog lease, and than the time for which the locks of a silent node last.
-	gatewayPatience      = 30 * time.Second
+	// gatewaySilenceMax is longer than a catalog lease, and than the time for which the locks of a silent node last.
+	gatewaySilenceMax    = 30 * time.Second
 	gatewaySweepInterval = 5 * time.Second
 )
 
-// leave ends the membership of a gateway node that has no sessions any more. After a failure, the others wait for gatewayPatience.
+// leave ends the membership of a gateway node that has no sessions any more. After a failure, the others wait for gatewaySilenceMax.
 func (a *admin) leave() {
 	ctx, cancel := context.WithTimeout(a.proc.ctx, peer.Timeout)
 	defer cancel()
@@ -58,7 +58,7 @@ func (g *gateway) sweepGatewayNodes(ctx context.Context) {
 
 func (g *gateway) removeSilentGatewayNodes(ctx context.Context) error {
 	c := g.cluster
-	silent := c.peers.Others(func(s liveness.Status) bool { return s.Gateway && s.Down && s.Silent > gatewayPatience })
+	silent := c.peers.Others(func(s liveness.Status) bool { return s.Gateway && s.Down && s.Silent > gatewaySilenceMax })
 	if len(silent) == 0 || !c.firstLiveNode() {
 		return nil
 	}
@@ -75,7 +75,7 @@ func (g *gateway) removeSilentGatewayNodes(ctx context.Context) error {
 			return err
 		}
 		if !stopped {
-			g.proc.log.Warn(fmt.Sprintf("the gateway node %s has not answered for %s, and is removed from the cluster", node, gatewayPatience),
+			g.proc.log.Warn(fmt.Sprintf("the gateway node %s has not answered for %s, and is removed from the cluster", node, gatewaySilenceMax),
 				events.About(events.Node, node))
 		}
 	}
@@ -90,9 +90,7 @@ func (c *cluster) forget(rec liveness.Record) {
 	}
 }
 
-// callRemoved asks whether the record of a node is gone: keys.NodeID -> bool.
-const callRemoved = "node.removed"
-
+// handleRemoved reports whether the record of a node is known to be gone.
 func (c *cluster) handleRemoved(ctx context.Context, node keys.NodeID) (bool, error) {
 	return errors.Is(liveness.Confirm(ctx, c.dist, node), liveness.ErrUnknownNode), nil
 }
@@ -100,7 +98,7 @@ func (c *cluster) handleRemoved(ctx context.Context, node keys.NodeID) (bool, er
 // rejoinIfRemoved restarts this gateway node if its record is gone. It calls addresses, because the others no longer serve its batches.
 func (c *cluster) rejoinIfRemoved(ctx context.Context) {
 	for _, s := range c.registry.DataNodes() {
-		if removed, _ := peer.CallWithin[bool](ctx, peer.Timeout, c.dialer.CallAddr, s.Addr, callRemoved, c.identity.Node); removed {
+		if removed, _ := peer.CallWithin[bool](ctx, peer.Timeout, c.dialer.CallAddr, s.Addr, callNodeRemoved, c.identity.Node); removed {
 			c.proc.log.Warn("the cluster has removed this gateway node after a long silence, so it ends its sessions and joins again")
 			c.proc.end(ErrRestart)
 			return

@@ -15,9 +15,6 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 )
 
-// callWakeJobs makes a node look for new jobs.
-const callWakeJobs = "jobs.wake"
-
 // serveJobs runs jobs. A gateway node leaves them to the other nodes.
 func (g *gateway) serveJobs() {
 	handle(g.cluster.net.service, callWakeJobs, func(context.Context, none) (none, error) {

@@ -22,9 +22,9 @@ import (
 // This file recovers a cluster whose ranges have lost their quorum for good. Such a cluster cannot coordinate anything, so the
 // administrator's client talks to each survivor. kv/store/DESIGN.md, "Recovery", describes the protocol.
 
-// ErrRestart means that the node must be stopped and started again, to carry out a recovery or a fork, or to become a standby.
-// It comes from Start or Node.Fatal.
-var ErrRestart = errors.New("the node restarts for a recovery")
+// ErrRestart means that the node must be stopped and started again, to carry out a recovery or a fork, to become a standby, or
+// to join again as a gateway node. It comes from Start or Node.Fatal.
+var ErrRestart = errors.New("the node must restart")
 
 var errLost = errors.New("the other nodes were recovered without this node ('spanlite debug recover'), so its data is obsolete: " +
 	"start it as a new node with an empty --store")

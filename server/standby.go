@@ -17,7 +17,7 @@ import (
 // openStandby reads whether the cluster is a primary or a standby.
 func (g *gateway) openStandby(ctx context.Context, wire *pgwire.Server) (*standby.Node, error) {
 	p, c := g.proc, g.cluster
-	return openPatiently(ctx, standby.Open, standby.Config{
+	return openWithRetry(ctx, standby.Open, standby.Config{
 		Cluster: c.identity.Cluster, Clock: c.clock, Sender: c.dist, Peers: c.peers, Service: c.net.service, Dialer: c.net.stranger,
 		Format: c.disk.engine.Format, Live: c.seemsLive, CutOff: c.cutOff, Users: g.catalogUsers, CopyKeys: g.copySecretKeys,
 		Disconnect: wire.Disconnect, Restart: func() { p.end(ErrRestart) }, Log: p.log, Gateway: p.cfg.Gateway,

@@ -3,7 +3,6 @@ package sql
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -36,7 +35,7 @@ func (srv *Server) openCron(ctx context.Context, login pgcron.Login) (_ pgcron.S
 	args := session.Args{User: RootUser, Database: login.Database, Maintenance: true, BuiltinSettings: true, Settings: schedulerSettings}
 	if login.User != "" {
 		args = session.Args{
-			User: login.User, Database: login.Database, PID: 1 + rand.Uint32N(applyPIDs-1), BeforeCommit: login.BeforeCommit,
+			User: login.User, Database: login.Database, PID: newJobPID(), BeforeCommit: login.BeforeCommit,
 			Settings: []session.Setting{{Name: "application_name", Value: "pg_cron"}},
 		}
 	}

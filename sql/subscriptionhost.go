@@ -49,9 +49,8 @@ var applySettings = []session.Setting{
 	{Name: "DateStyle", Value: "ISO"}, {Name: "IntervalStyle", Value: "postgres"},
 }
 
-// applyPIDs is the number of process IDs for the sessions of jobs. Those of clients are larger, because they begin with
-// the number of their node.
-const applyPIDs = 1 << 21
+// newJobPID returns a process ID for the session of a job. It has zeros where that of a client has the slot of its node.
+func newJobPID() uint32 { return 1 + rand.Uint32N(1<<21-1) }
 
 // Open implements subscription.Database.
 func (h subscriptionHost) Open(ctx context.Context, sub *catalog.Subscription) (subscription.Session, error) {
@@ -63,7 +62,7 @@ func (h subscriptionHost) Open(ctx context.Context, sub *catalog.Subscription) (
 	}
 	a := new(applySession)
 	args := session.Args{
-		User: owner.Name, Database: db.Head().Name, PID: 1 + rand.Uint32N(applyPIDs-1), Subscriber: true,
+		User: owner.Name, Database: db.Head().Name, PID: newJobPID(), Subscriber: true,
 		Settings: append([]session.Setting{{Name: "application_name", Value: sub.Name}}, applySettings...),
 	}
 	client := session.Silent()

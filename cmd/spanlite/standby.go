@@ -53,7 +53,7 @@ func newFollow(a *admin) *cobra.Command {
 		Short: "Make the cluster at --host the standby of another one",
 		Long: `Make the cluster at --host the standby of another one. PRIMARY is the --listen-addr of any
 of its nodes. The cluster at --host must be empty, or the former primary. The command
-waits until the standby serves reads. The copy continues if it is interrupted.`,
+waits until the standby serves reads. If you interrupt it, the copy continues.`,
 		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			for host := range strings.SplitSeq(args[0], ",") {

@@ -91,6 +91,7 @@ func (c *contents) writeHeader(r *ring) error {
 	return c.raw.SyncData()
 }
 
+// readHeader finds the key of the file. It accepts a plain file only while the ring permits them.
 func (c *contents) readHeader(r *ring, name string) error {
 	header := make([]byte, headerBytes+1)
 	n, err := c.raw.ReadAt(header, 0)

@@ -33,6 +33,6 @@
 //
 // # Not done here
 //
-// The contents are not authenticated, because tags would need whole blocks or another framing. The checksums above detect damage, but
-// not a deliberate change. Names and sizes of files are visible.
+// The contents are not authenticated, because tags would need whole blocks or another framing. The checksums of the engine and the log
+// detect damage, but not a deliberate change. Names and sizes of files are visible.
 package encryption

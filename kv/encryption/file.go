@@ -13,21 +13,17 @@ import (
 	"golang.org/x/sync/semaphore"
 )
 
-// gate is a lock for readers and writers that is held during I/O. It is not a sync.RWMutex, because virtual time must pass for its
-// waiters.
-type gate struct{ s *semaphore.Weighted }
+// rwLock is like sync.RWMutex, but virtual time passes for its waiters. So it may be held during I/O.
+type rwLock struct{ s *semaphore.Weighted }
 
-const shared, exclusive = 1, math.MaxInt32
+const readersMax = math.MaxInt32
 
-func newGate() gate { return gate{semaphore.NewWeighted(exclusive)} }
+func newRWLock() rwLock { return rwLock{semaphore.NewWeighted(readersMax)} }
 
-// enter returns mode, for leave.
-func (g gate) enter(mode int64) int64 {
-	_ = g.s.Acquire(context.Background(), mode) // the context never ends
-	return mode
-}
-
-func (g gate) leave(mode int64) { g.s.Release(mode) }
+func (l rwLock) Lock()    { _ = l.s.Acquire(context.Background(), readersMax) } // the context never ends
+func (l rwLock) Unlock()  { l.s.Release(readersMax) }
+func (l rwLock) RLock()   { _ = l.s.Acquire(context.Background(), 1) }
+func (l rwLock) RUnlock() { l.s.Release(1) }
 
 // file implements vfs.File. Convert can replace its contents by a copy between two calls.
 type file struct {
@@ -40,7 +36,7 @@ type file struct {
 	written atomic.Int64
 
 	// use guards the following fields.
-	use gate
+	use rwLock
 	c   contents
 	// lost is set if a crash may bring back the contents that a copy has replaced.
 	lost error
@@ -55,12 +51,14 @@ func (f *file) Read(p []byte) (int, error) {
 }
 
 func (f *file) ReadAt(p []byte, off int64) (int, error) {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return f.c.ReadAt(p, off)
 }
 
 func (f *file) Write(p []byte) (int, error) {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	n, err := f.c.WriteAt(p, f.written.Load())
 	f.written.Add(int64(n))
 	return n, err
@@ -68,64 +66,76 @@ func (f *file) Write(p []byte) (int, error) {
 
 // WriteAt must not overwrite secret bytes, or write such bytes over others: both would have the same key stream.
 func (f *file) WriteAt(p []byte, off int64) (int, error) {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	defer f.entry.changes.Add(1)
 	return f.c.WriteAt(p, off)
 }
 
 // Renew prepares a file that has just been opened for new contents. The old ones become undefined.
 func (f *file) Renew() error {
-	defer f.fs.names.leave(f.fs.names.enter(shared))
-	defer f.use.leave(f.use.enter(exclusive))
+	f.fs.names.RLock()
+	defer f.fs.names.RUnlock()
+	f.use.Lock()
+	defer f.use.Unlock()
 	defer f.entry.changes.Add(1)
 	return f.c.writeHeader(f.fs.ring.Load())
 }
 
 // Extend occupies the n bytes at off, which Write has not reached yet.
 func (f *file) Extend(off, n int64) error {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return f.c.extend(off, n)
 }
 
 func (f *file) Preallocate(off, n int64) error {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return f.c.raw.Preallocate(f.c.base+off, n)
 }
 
 func (f *file) Prefetch(off, n int64) error {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return f.c.raw.Prefetch(f.c.base+off, n)
 }
 
 func (f *file) Stat() (vfs.FileInfo, error) {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return f.c.stat()
 }
 
 func (f *file) Sync() error {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return cmp.Or(f.lost, f.c.raw.Sync())
 }
 
 func (f *file) SyncData() error {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return cmp.Or(f.lost, f.c.raw.SyncData())
 }
 
 func (f *file) SyncTo(n int64) (fullSync bool, err error) {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	fullSync, err = f.c.raw.SyncTo(f.c.base + n)
 	return fullSync, cmp.Or(f.lost, err)
 }
 
 // Fd is only good for hints to the kernel.
 func (f *file) Fd() uintptr {
-	defer f.use.leave(f.use.enter(shared))
+	f.use.RLock()
+	defer f.use.RUnlock()
 	return f.c.raw.Fd()
 }
 
 func (f *file) Close() error {
-	defer f.fs.names.leave(f.fs.names.enter(shared))
+	f.fs.names.RLock()
+	defer f.fs.names.RUnlock()
 	f.fs.mu.Lock()
 	f.entry.open = slices.DeleteFunc(f.entry.open, func(other *file) bool { return other == f })
 	if f.writable {

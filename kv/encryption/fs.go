@@ -19,8 +19,8 @@ type FS struct {
 	ring atomic.Pointer[ring]
 
 	// The lock order is copying, names, file.use, mu. copying permits one conversion or rotation at a time. names is shared
-	// by all who open, close, rename or remove files.
-	copying, names gate
+	// by all calls that open, close, rename or remove files.
+	copying, names rwLock
 	mu             sync.Mutex
 	// entries has the existing files that were ever open or old, by their clean paths. Guarded by mu.
 	entries map[string]*entry
@@ -31,7 +31,7 @@ type entry struct {
 	open []*file
 	// old means that the file may lack the newest key.
 	old bool
-	// changes counts the events that make a copy in progress useless. Appends are none.
+	// changes counts the events that make a copy in progress useless. Appends do not count.
 	changes atomic.Int64
 }
 
@@ -42,7 +42,7 @@ func Open(raw vfs.FS, dir string, folders []string, keys []Key) (*FS, error) {
 	if err != nil {
 		return nil, err
 	}
-	e := &FS{FS: raw, dir: dir, folders: folders, copying: newGate(), names: newGate(), entries: map[string]*entry{}}
+	e := &FS{FS: raw, dir: dir, folders: folders, copying: newRWLock(), names: newRWLock(), entries: map[string]*entry{}}
 	e.ring.Store(r)
 	if r.Converting {
 		err = e.markOld()
@@ -69,7 +69,7 @@ var errPlain = errors.New("encryption: a plain file cannot be written")
 
 // adopt wraps a file that has just been opened, or closes it. The caller holds names.
 func (e *FS) adopt(name string, raw vfs.File, writable bool, opts []vfs.OpenOption) (vfs.File, error) {
-	f := &file{fs: e, writable: writable, opts: opts, use: newGate(), c: contents{raw: raw}}
+	f := &file{fs: e, writable: writable, opts: opts, use: newRWLock(), c: contents{raw: raw}}
 	err := f.c.readHeader(e.ring.Load(), name)
 	if err == nil && writable && f.c.base == 0 {
 		err = errPlain
@@ -88,7 +88,8 @@ func (e *FS) adopt(name string, raw vfs.File, writable bool, opts []vfs.OpenOpti
 
 // Create implements vfs.FS.
 func (e *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	defer e.names.leave(e.names.enter(shared))
+	e.names.RLock()
+	defer e.names.RUnlock()
 	raw, err := e.FS.Create(name, category)
 	if err != nil {
 		return nil, err
@@ -99,7 +100,8 @@ func (e *FS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, erro
 
 // Open implements vfs.FS.
 func (e *FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	defer e.names.leave(e.names.enter(shared))
+	e.names.RLock()
+	defer e.names.RUnlock()
 	raw, err := e.FS.Open(name, opts...)
 	if err != nil {
 		return nil, err
@@ -110,7 +112,8 @@ func (e *FS) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 // OpenReadWrite implements vfs.FS. It converts a plain file first.
 func (e *FS) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
 	open := func() (vfs.File, error) {
-		defer e.names.leave(e.names.enter(shared))
+		e.names.RLock()
+		defer e.names.RUnlock()
 		raw, err := e.FS.OpenReadWrite(name, category, opts...)
 		if err != nil {
 			return nil, err
@@ -154,7 +157,8 @@ func (e *FS) Stat(name string) (vfs.FileInfo, error) {
 
 // Link implements vfs.FS.
 func (e *FS) Link(oldname, newname string) error {
-	defer e.names.leave(e.names.enter(shared))
+	e.names.RLock()
+	defer e.names.RUnlock()
 	if err := e.FS.Link(oldname, newname); err != nil {
 		return err
 	}
@@ -166,7 +170,8 @@ func (e *FS) Link(oldname, newname string) error {
 
 // Rename implements vfs.FS, for files only.
 func (e *FS) Rename(oldname, newname string) error {
-	defer e.names.leave(e.names.enter(shared))
+	e.names.RLock()
+	defer e.names.RUnlock()
 	if err := e.FS.Rename(oldname, newname); err != nil {
 		return err
 	}
@@ -180,7 +185,8 @@ func (e *FS) Rename(oldname, newname string) error {
 
 // Remove implements vfs.FS.
 func (e *FS) Remove(name string) error {
-	defer e.names.leave(e.names.enter(shared))
+	e.names.RLock()
+	defer e.names.RUnlock()
 	err := e.FS.Remove(name)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		e.forget(name)
@@ -190,7 +196,8 @@ func (e *FS) Remove(name string) error {
 
 // RemoveAll implements vfs.FS.
 func (e *FS) RemoveAll(name string) error {
-	defer e.names.leave(e.names.enter(shared))
+	e.names.RLock()
+	defer e.names.RUnlock()
 	var files []string
 	if err := e.walk(name, func(path string, _ vfs.FileInfo) error {
 		files = append(files, path)

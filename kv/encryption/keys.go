@@ -83,7 +83,7 @@ func FromCommand(command string) Source {
 		ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 		defer cancel()
 		cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-		cmd.Stderr, cmd.WaitDelay = os.Stderr, time.Second // errors reach the log, which must not get the output
+		cmd.Stderr, cmd.WaitDelay = os.Stderr, time.Second // the returned error is logged, so it must not quote the output
 		text, err := cmd.Output()
 		if err != nil {
 			return nil, fmt.Errorf("run the key command %s: %w", args[0], cmp.Or(ctx.Err(), err))
@@ -133,7 +133,7 @@ func findKey(keys []Key, id []byte) (Key, error) {
 // RingFile is the file with the data keys of a store. It has the ID of the store key, and then the sealed ring as JSON.
 const RingFile = "encryption-keys"
 
-// ring is immutable.
+// ring is the content of RingFile. It is immutable.
 type ring struct {
 	storeKey Key
 	// Keys are the data keys, newest first.

@@ -20,14 +20,16 @@ const copyFile = "converting.tmp"
 // Rotate makes the first key the store key, unless it is already. Convert has work afterwards. The present key must be among the others,
 // because a restart just before the rotation would need it.
 func (e *FS) Rotate(keys []Key) error {
-	defer e.copying.leave(e.copying.enter(exclusive))
+	e.copying.Lock()
+	defer e.copying.Unlock()
 	r := e.ring.Load()
 	if len(r.Keys) > 0 {
 		if present, err := findKey(keys, r.storeKey.id()); err != nil || present == keys[0] {
 			return err
 		}
 	}
-	defer e.names.leave(e.names.enter(exclusive))
+	e.names.Lock()
+	defer e.names.Unlock()
 	if err := e.markOld(); err != nil {
 		return err
 	}
@@ -121,7 +123,8 @@ func (e *FS) Convert(pause func(took time.Duration) error) error {
 
 // finish records the end of the conversion, if no file is left.
 func (e *FS) finish() error {
-	defer e.copying.leave(e.copying.enter(exclusive))
+	e.copying.Lock()
+	defer e.copying.Unlock()
 	if len(e.oldFiles()) > 0 {
 		return nil
 	}
@@ -134,14 +137,15 @@ func (e *FS) finish() error {
 	}); err != nil {
 		return err
 	}
-	defer e.names.leave(e.names.enter(exclusive))
+	e.names.Lock()
+	defer e.names.Unlock()
 	r := e.ring.Load()
 	return e.save(&ring{storeKey: r.storeKey, Keys: r.Keys})
 }
 
 // conversion replaces a file by a copy with the newest key.
 type conversion struct {
-	*FS
+	fs              *FS
 	name, temporary string
 	entry           *entry
 	from, to        contents
@@ -154,8 +158,9 @@ type conversion struct {
 
 // convert converts one file. If its owner interferes, the file stays old.
 func (e *FS) convert(name string) (err error) {
-	defer e.copying.leave(e.copying.enter(exclusive))
-	c := conversion{FS: e, name: name, temporary: e.PathJoin(e.PathDir(name), copyFile)}
+	e.copying.Lock()
+	defer e.copying.Unlock()
+	c := conversion{fs: e, name: name, temporary: e.PathJoin(e.PathDir(name), copyFile)}
 	if name == c.temporary {
 		return e.RemoveAll(name)
 	}
@@ -176,34 +181,36 @@ func (e *FS) convert(name string) (err error) {
 
 // begin opens the original and the copy, if the file needs one.
 func (c *conversion) begin() (needed bool, err error) {
-	defer c.names.leave(c.names.enter(exclusive))
-	raw, err := c.FS.FS.Open(c.name)
+	c.fs.names.Lock()
+	defer c.fs.names.Unlock()
+	raw, err := c.fs.FS.Open(c.name)
 	if errors.Is(err, fs.ErrNotExist) {
-		c.forget(c.name)
+		c.fs.forget(c.name)
 		return false, nil
 	} else if err != nil {
 		return false, err
 	}
 	c.from.raw = raw
-	r := c.ring.Load()
+	r := c.fs.ring.Load()
 	if err := c.from.readHeader(r, c.name); err != nil {
 		return false, err
 	}
 	needed = c.from.dataKey != r.Keys[0]
-	c.mu.Lock()
-	c.entry = c.entryLocked(c.name)
+	c.fs.mu.Lock()
+	c.entry = c.fs.entryLocked(c.name)
 	c.entry.old, c.changes, c.writer = needed, c.entry.changes.Load(), appender(c.entry.open)
-	c.mu.Unlock()
+	c.fs.mu.Unlock()
 	if !needed {
 		return false, nil
 	}
-	if raw, err = c.FS.FS.Create(c.temporary, vfs.WriteCategoryUnspecified); err != nil {
+	if raw, err = c.fs.FS.Create(c.temporary, vfs.WriteCategoryUnspecified); err != nil {
 		return false, err
 	}
 	c.to.raw = raw
 	return true, nil
 }
 
+// appender returns the handle that has called Write, or nil.
 func appender(open []*file) *file {
 	if i := slices.IndexFunc(open, func(f *file) bool { return f.written.Load() > 0 }); i >= 0 {
 		return open[i]
@@ -239,12 +246,14 @@ func (c *conversion) copy() error {
 
 // replace renames the copy, and moves all handles to it. So the space of the original becomes free at once.
 func (c *conversion) replace() error {
-	defer c.names.leave(c.names.enter(exclusive))
-	c.mu.Lock()
-	open, exists := c.entry.open, c.entries[c.name] == c.entry
-	c.mu.Unlock()
+	c.fs.names.Lock()
+	defer c.fs.names.Unlock()
+	c.fs.mu.Lock()
+	open, exists := c.entry.open, c.fs.entries[c.name] == c.entry
+	c.fs.mu.Unlock()
 	for _, f := range open {
-		defer f.use.leave(f.use.enter(exclusive))
+		f.use.Lock()
+		defer f.use.Unlock()
 	}
 	if !exists || c.entry.changes.Load() != c.changes || appender(open) != c.writer {
 		return nil
@@ -252,28 +261,30 @@ func (c *conversion) replace() error {
 	if err := c.copy(); err != nil {
 		return err
 	}
+	// others has the new handles. After the swap, it has the old ones, so the deferred calls close those that are not in use.
 	others := make([]contents, len(open))
 	for i, f := range open {
 		var err error
-		if others[i] = c.to; f.writable {
-			others[i].raw, err = c.FS.FS.OpenReadWrite(c.temporary, vfs.WriteCategoryUnspecified, f.opts...)
+		others[i] = c.to
+		if f.writable {
+			others[i].raw, err = c.fs.FS.OpenReadWrite(c.temporary, vfs.WriteCategoryUnspecified, f.opts...)
 		} else {
-			others[i].raw, err = c.FS.FS.Open(c.temporary, f.opts...)
+			others[i].raw, err = c.fs.FS.Open(c.temporary, f.opts...)
 		}
 		if err != nil {
 			return err
 		}
 		defer func() { _ = others[i].raw.Close() }()
 	}
-	if err := c.FS.FS.Rename(c.temporary, c.name); err != nil {
+	if err := c.fs.FS.Rename(c.temporary, c.name); err != nil {
 		return err
 	}
-	err := storage.SyncDir(c.FS.FS, c.PathDir(c.name))
+	err := storage.SyncDir(c.fs.FS, c.fs.PathDir(c.name))
 	for i, f := range open {
 		f.c, others[i], f.lost = others[i], f.c, err
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.fs.mu.Lock()
+	defer c.fs.mu.Unlock()
 	c.entry.old = false
 	return err
 }
@@ -285,6 +296,6 @@ func (c *conversion) close() {
 	}
 	if c.to.raw != nil {
 		_ = c.to.raw.Close()
-		_ = c.Remove(c.temporary)
+		_ = c.fs.Remove(c.temporary)
 	}
 }

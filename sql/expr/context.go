@@ -226,7 +226,7 @@ func (ec *EvalContext) Suspend() (resume func()) {
 	return func() { ec.statementState = outer }
 }
 
-// Canceled returns an error (57014) if the statement has been cancelled.
+// Canceled returns an error (57014) if the statement has been cancelled. It may pause, so the caller must hold no latch or shared mutex.
 func (ec *EvalContext) Canceled() error {
 	ec.Turn.GiveWay(ec.Ctx) // yield here, because every long loop calls Canceled
 	if ec.Ctx == nil || ec.Ctx.Err() == nil {

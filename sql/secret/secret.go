@@ -47,6 +47,7 @@ const (
 	Login        Purpose = "login"
 )
 
+// purposes must list each Purpose, because Reseal tries only these.
 var purposes = []Purpose{Backup, Changefeed, Subscription, Login}
 
 // Key is a key of AES-256, followed by its generation as a big-endian number.

@@ -341,7 +341,8 @@ func (s *State) BeginUntimed() {
 	s.startStatement(time.Now())
 }
 
-// startStatement sets the result of statement_timestamp(), and applies the limits of the session.
+// startStatement sets the result of statement_timestamp(), applies the limits of the session, and begins the turn.
+// It may pause if the session has low priority.
 func (s *State) startStatement(t time.Time) {
 	ec := s.Eval
 	limits := &s.Vars.Limits

@@ -74,7 +74,7 @@ func (m *migration) execute(ctx context.Context) error {
 		err = m.drain(ctx, m.watch(ctx))
 	}
 	if err == nil {
-		err = m.restoreKeys(ctx) // the statement may concern them
+		err = m.restoreForeignKeys(ctx) // the statement may concern them
 	}
 	var got map[string]string
 	if err == nil {

@@ -111,7 +111,7 @@ func (s *session) replaceRows(ctx context.Context, t table, from *session) (err 
 	}
 	cleanUp := []string{"DROP VIEW " + subject + " CASCADE", "DROP TABLE IF EXISTS " + staged, "COMMIT", afterRefresh}
 	if s.limited {
-		if err := s.writeQuietly(ctx, []string{t.name}, func() error { return s.exec(ctx, writes) }); err != nil {
+		if err := s.writeAsReplica(ctx, []string{t.name}, func() error { return s.exec(ctx, writes) }); err != nil {
 			return err
 		}
 		return s.exec(ctx, cleanUp...)

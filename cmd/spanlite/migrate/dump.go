@@ -131,7 +131,8 @@ func (m *migration) dump(ctx context.Context, s *side) (*dump, error) {
 		return nil, s.describe(errors.New("pg_dump needs standard_conforming_strings = on"))
 	}
 	d := parseDump(roles, schema, m.target.config.Database)
-	if d.withoutProviders(m.omitted.providers); s == m.source {
+	d.stripProviders(m.omitted.providers)
+	if s == m.source {
 		d.definitions = append(d.definitions, m.omitted.definitions...)
 	}
 	// pg_dump leaves out the tables of extensions, also those that no script creates. Their definitions only show that they exist.

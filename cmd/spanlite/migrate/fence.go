@@ -36,9 +36,9 @@ const (
 	isArmed = "EXISTS (SELECT FROM pg_trigger WHERE tgrelid = c.oid AND tgname = '" + own + "')"
 )
 
-// createCheckpoint creates the function of the triggers. It gives each writer a weak lock, for awaitWriters. It calls the fence only
+// createFenceTrigger creates the function of the triggers. It gives each writer a weak lock, for awaitWriters. It calls the fence only
 // afterwards, so a writer that awaitWriters has missed finds the new function.
-const createCheckpoint = "CREATE FUNCTION " + own + ".checkpoint() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' " +
+const createFenceTrigger = "CREATE FUNCTION " + own + ".fence_trigger() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER SET search_path = '' " +
 	"AS $$BEGIN PERFORM FROM " + own + ".state LIMIT 0; PERFORM " + own + ".fence(); RETURN NULL; END$$"
 
 func defineFence(body string) string {
@@ -58,7 +58,7 @@ func (m *migration) armCarried(ctx context.Context) error {
 // arm gives the trigger to the tables c of a side that meet a condition.
 func (m *migration) arm(ctx context.Context, s *side, condition string) error {
 	return m.eachTable(ctx, s, condition+" AND NOT "+isArmed, func(table string) string {
-		return "CREATE TRIGGER " + own + " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON " + table + " EXECUTE FUNCTION " + own + ".checkpoint()"
+		return "CREATE TRIGGER " + own + " BEFORE INSERT OR UPDATE OR DELETE OR TRUNCATE ON " + table + " EXECUTE FUNCTION " + own + ".fence_trigger()"
 	})
 }
 

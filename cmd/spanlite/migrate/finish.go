@@ -35,7 +35,7 @@ func (m *migration) finish(ctx context.Context) error {
 			}
 		}
 	}
-	if err := inTurn(ctx, m.restoreKeys, m.validateKeys); err != nil {
+	if err := inTurn(ctx, m.restoreForeignKeys, m.validateForeignKeys); err != nil {
 		return err
 	}
 	if err := m.source.exec(ctx, forget(factLeader)); err != nil {

@@ -103,8 +103,8 @@ func (m *migration) findOmissions(ctx context.Context) error {
 	return err
 }
 
-// withoutProviders reduces the provider's roles to their names and memberships. root takes their place as a grantor.
-func (d *dump) withoutProviders(providers []string) {
+// stripProviders reduces the provider's roles to their names and memberships. root takes their place as a grantor.
+func (d *dump) stripProviders(providers []string) {
 	d.definitions = slices.DeleteFunc(d.definitions, func(def definition) bool {
 		parts := roleStatement.FindStringSubmatch(def.sql)
 		return parts != nil && def.kind != kindRole && slices.Contains(providers, parts[1])
@@ -137,10 +137,10 @@ func (m *migration) checkPasswords(ctx context.Context) error {
 	return err
 }
 
-// writeQuietly calls write in the open transaction, while the tables fire no triggers and rules, and have no foreign keys.
+// writeAsReplica calls write in the open transaction, while the tables fire no triggers and rules, and have no foreign keys.
 // Other sessions never see the disabled triggers.
-func (s *session) writeQuietly(ctx context.Context, tables []string, write func() error) error {
-	if err := s.suspendKeys(ctx, tables); err != nil {
+func (s *session) writeAsReplica(ctx context.Context, tables []string, write func() error) error {
+	if err := s.suspendForeignKeys(ctx, tables); err != nil {
 		return err
 	}
 	rows, err := s.query(ctx, `SELECT c.oid::regclass, object FROM pg_class c JOIN (
@@ -163,12 +163,12 @@ func (s *session) writeQuietly(ctx context.Context, tables []string, write func(
 	return s.exec(ctx, after...)
 }
 
-// suspendKeys drops the foreign keys from and to some tables, and remembers how to add them. Only a superuser can disable them, and their
+// suspendForeignKeys drops the foreign keys from and to some tables, and remembers how to add them. Only a superuser can disable them, and their
 // actions would repeat those of the leader. They stay away until the side leads again, because its tables are not all equally recent.
 //
 // The names of the facts end with the keys of the definitions. A key returns as NOT VALID, so that the pause does not scan its table.
 // PostgreSQL permits this for a partitioned table only from release 18 on.
-func (s *session) suspendKeys(ctx context.Context, tables []string) error {
+func (s *session) suspendForeignKeys(ctx context.Context, tables []string) error {
 	rows, err := s.query(ctx, `WITH written AS (SELECT t FROM unnest(`+regclasses(tables)+`) t
 			UNION SELECT relid FROM unnest(`+regclasses(tables)+`) t, pg_partition_ancestors(t))
 		SELECT c.oid::regclass, conname, c.relname, n.nspname, pg_get_constraintdef(k.oid), convalidated,
@@ -195,9 +195,13 @@ func (s *session) suspendKeys(ctx context.Context, tables []string) error {
 	return s.exec(ctx, statements...)
 }
 
-// restoreKeys undoes suspendKeys on the source, and validateKeys then checks the rows.
-func (m *migration) restoreKeys(ctx context.Context) error  { return m.runFacts(ctx, factSuspended) }
-func (m *migration) validateKeys(ctx context.Context) error { return m.runFacts(ctx, factUnchecked) }
+// restoreForeignKeys undoes suspendForeignKeys on the source, and validateForeignKeys then checks the rows.
+func (m *migration) restoreForeignKeys(ctx context.Context) error {
+	return m.runFacts(ctx, factSuspended)
+}
+func (m *migration) validateForeignKeys(ctx context.Context) error {
+	return m.runFacts(ctx, factUnchecked)
+}
 
 // runFacts runs and forgets the statements in some facts of the source. It reports and skips those that no longer fit the tables.
 func (m *migration) runFacts(ctx context.Context, prefix string) error {

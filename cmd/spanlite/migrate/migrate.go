@@ -187,9 +187,10 @@ func (m *migration) resume(ctx context.Context) error {
 		return errors.New("the source is part of a migration to another database; end that one with --finish")
 	}
 	position, err := m.source.fact(ctx, factRelayed)
-	if m.relayed = position != ""; err != nil {
+	if err != nil {
 		return err
 	}
+	m.relayed = position != ""
 	return m.readLeader(ctx)
 }
 

@@ -62,7 +62,7 @@ func (m *migration) relay(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 	}
-	err = m.source.writeQuietly(ctx, r.names, func() (err error) {
+	err = m.source.writeAsReplica(ctx, r.names, func() (err error) {
 		for statements := range slices.Chunk(r.statements, 200) {
 			if err == nil {
 				err = m.source.exec(ctx, statements...)
@@ -86,7 +86,7 @@ type round struct {
 	// position is the end of the last transaction that is applied or in statements. pending belong to the next one.
 	position            pglogrepl.LSN
 	statements, pending []string
-	// tables lacks those that have left the stream. names has their names.
+	// tables has the described tables that are still in the stream. names lists them.
 	tables map[uint32]*relayedTable
 	names  []string
 }
@@ -148,7 +148,8 @@ FROM a JOIN pg_type t ON t.oid = type AND typtype <> 'd'`
 
 func (r *round) describe(ctx context.Context, c *pglogrepl.RelationMessage) error {
 	t := &relayedTable{name: quote.Qualified(c.Namespace, c.RelationName), keys: make([]*relayedKey, len(c.Columns)), keyless: c.ReplicaIdentity == 'f'}
-	if delete(r.tables, c.RelationID); !has(r.published, t.name) {
+	delete(r.tables, c.RelationID)
+	if !has(r.published, t.name) {
 		return r.checkSkipped(ctx, t.name)
 	}
 	rows, err := r.source.query(ctx, fmt.Sprintf(keysQuery, quote.Literal(t.name)))
@@ -160,7 +161,8 @@ func (r *round) describe(ctx context.Context, c *pglogrepl.RelationMessage) erro
 		if at < 0 {
 			return fmt.Errorf("the changes of %s have the column %s; add it on PostgreSQL", t.name, column.Name)
 		}
-		if t.columns = append(t.columns, quote.Ident(column.Name)); column.Flags&1 != 0 && (c.ReplicaIdentity != 'f' || rows[at][3] != "f") {
+		t.columns = append(t.columns, quote.Ident(column.Name))
+		if column.Flags&1 != 0 && (c.ReplicaIdentity != 'f' || rows[at][3] != "f") {
 			t.keys[i] = &relayedKey{rows[at][1], rows[at][2]}
 		}
 	}
@@ -193,7 +195,8 @@ func (t *relayedTable) statement(old, row *pglogrepl.TupleData) string {
 				conditions = append(conditions, t.columns[i]+" IS NOT DISTINCT FROM NULL")
 			} else if k != nil {
 				column, value := t.columns[i]+"::"+k.typeName, quote.Literal(string(c.Data))+"::"+k.typeName
-				if conditions = append(conditions, column+" "+k.equals+" "+value); t.keyless {
+				conditions = append(conditions, column+" "+k.equals+" "+value)
+				if t.keyless {
 					conditions = append(conditions, "concat("+column+`) COLLATE "C" = concat(`+value+")")
 				}
 			}

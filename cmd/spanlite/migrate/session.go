@@ -213,7 +213,7 @@ CREATE TABLE ` + own + `.mark (id int PRIMARY KEY, value text NOT NULL,
   CONSTRAINT only_for_migrate CHECK (current_setting('is_superuser') = 'on' OR current_setting('session_replication_role') = 'replica'
     OR session_user = ` + quote.Literal(s.config.User) + `));
 ALTER TABLE ` + own + `.state ENABLE ROW LEVEL SECURITY;
-` + defineFence(open) + ";\n" + createCheckpoint
+` + defineFence(open) + ";\n" + createFenceTrigger
 }
 
 // fact returns a value from the table state, or "".

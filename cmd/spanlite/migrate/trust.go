@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// The command is a superuser in databases that ordinary roles own. This file keeps it from using the objects and names that they control.
+// The command is a privileged role in databases that ordinary roles own. This file keeps it from using the objects and names that they control.
 
 // ordinary selects the roles that are neither superusers nor that of the command.
 const ordinary = "(SELECT oid FROM pg_roles WHERE NOT rolsuper AND rolname <> session_user)"

@@ -75,11 +75,11 @@ type scheduler struct {
 
 	// running has the runs by their entries.
 	running map[string]*run
-	// starts counts the runs that each role has begun in the Unix time second.
+	// starts counts the runs that each role has begun during one second, whose Unix time is in second.
 	starts map[string]int
 	second int64
-	// rested means that the last poll has found the launch of runs turned off.
-	rested bool
+	// wasSuspended means that the last poll has found the launch of runs turned off.
+	wasSuspended bool
 }
 
 // errGone means that the database no longer exists, or no longer has this scheduler.
@@ -193,8 +193,8 @@ func (s *scheduler) setting(v settings.Variable) string {
 	return cmp.Or(catalog.SystemSetting(s.Catalog.Snapshot().ByID(catalog.ClusterSettings), v.Name), v.Boot)
 }
 
-// rests reports whether no run may begin. A database that is read-only by default follows another one, where the runs happen.
-func (s *scheduler) rests() bool {
+// suspended reports whether no run may begin. A database that is read-only by default follows another one, where the runs happen.
+func (s *scheduler) suspended() bool {
 	isOn := func(text string) bool {
 		d, err := types.ParseText(types.Bool, text, types.DefaultSettings())
 		return err == nil && d.Bool()
@@ -215,14 +215,14 @@ const entriesQuery = `SELECT jobid::text, username, schedule, ` + sinceMicros + 
 // poll starts the runs that are due or were interrupted, and cancels those whose entries are gone.
 func (s *scheduler) poll(ctx context.Context) error {
 	var rows [][]string
-	rests, query := s.rests(), entriesQuery
-	if s.rested && !rests {
+	suspended, query := s.suspended(), entriesQuery
+	if s.wasSuspended && !suspended { // the times during the suspension get no runs
 		query = "UPDATE cron.job_state SET since = clock_timestamp() WHERE jobid IN (SELECT jobid FROM cron.job_state FOR UPDATE SKIP LOCKED); " + query
 	}
 	if err := s.asRoot(ctx, func(session Session) (err error) { rows, err = session.Query(query); return err }); err != nil {
 		return err
 	}
-	s.rested = rests
+	s.wasSuspended = suspended
 	zone, _ := types.LoadZone(s.setting(timeZone))
 	now, ofRole := s.Clock.Date(), map[string]int{}
 	if now.Unix() != s.second {
@@ -237,7 +237,7 @@ func (s *scheduler) poll(ctx context.Context) error {
 			if schedule == "" {
 				present.cancel(errCanceled)
 			}
-		} else if !rests && len(s.running) < runsMax && ofRole[r.user] < runsOfRoleMax && s.starts[r.user] < startsOfRoleMax &&
+		} else if !suspended && len(s.running) < runsMax && ofRole[r.user] < runsOfRoleMax && s.starts[r.user] < startsOfRoleMax &&
 			(r.id != 0 || r.isDue(schedule, now, cmp.Or(zone, time.UTC))) {
 			ofRole[r.user]++
 			s.starts[r.user]++
