@@ -122,6 +122,8 @@ func (c *cluster) startEncryption() {
 		}
 		if p.folder.encrypted != nil {
 			n.Status = p.folder.encrypted.Status()
+		} else if rotate && !p.cfg.Gateway {
+			n.Error = "the store is plain; restart the node with a key"
 		}
 		return n, nil
 	}

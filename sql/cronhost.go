@@ -33,7 +33,7 @@ var schedulerSettings = []session.Setting{
 
 func (srv *Server) openCron(ctx context.Context, login pgcron.Login) (_ pgcron.Session, err error) {
 	args := session.Args{User: RootUser, Database: login.Database, Maintenance: true, BuiltinSettings: true, Settings: schedulerSettings}
-	if login.User != "" {
+	if !login.Scheduler {
 		args = session.Args{
 			User: login.User, Database: login.Database, PID: newJobPID(), BeforeCommit: login.BeforeCommit,
 			Settings: []session.Setting{{Name: "application_name", Value: "pg_cron"}},

@@ -272,3 +272,14 @@ func TestRefreshKeepsNewNode(t *testing.T) {
 	require.NoError(t, r.Refresh(t.Context(), db))
 	require.Equal(t, []keys.NodeID{1}, r.Nodes())
 }
+
+func TestAllocateNodeSkipsUsedSlots(t *testing.T) {
+	r, err := NewRegistry(Config{Self: 1, Clock: hlc.NewClock(hlc.WallSource, 0)})
+	require.NoError(t, err)
+	r.Seed([]Record{sample(2)})
+	last := []byte(strconv.Itoa(keys.NodeSlots - 1))
+	node, store, err := r.AllocateNode(t.Context(), &rows{m: map[string][]byte{string(AllocatorKey(NodeIDs)): last, string(AllocatorKey(StoreIDs)): last}})
+	require.NoError(t, err)
+	require.EqualValues(t, 3, node.Slot())
+	require.EqualValues(t, node, store)
+}

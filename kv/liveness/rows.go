@@ -39,7 +39,7 @@ func Allocate(ctx context.Context, s kv.Sender, kind string, n int64) (first uin
 // AllocateNode allocates the ids of a new node and of its store. It does this in one batch, so that both get the same number even if
 // several nodes join at once. It skips the ids whose slots are in use.
 func (r *Registry) AllocateNode(ctx context.Context, s kv.Sender) (keys.NodeID, keys.StoreID, error) {
-	nodes := r.Nodes()
+	nodes := append(r.Nodes(), 0) // the sessions of jobs have slot 0
 	for len(nodes) < keys.NodeSlots {
 		last, err := increment(ctx, s, 1, NodeIDs, StoreIDs)
 		if err != nil {
@@ -49,7 +49,7 @@ func (r *Registry) AllocateNode(ctx context.Context, s kv.Sender) (keys.NodeID, 
 			return id, keys.StoreID(last[1].Result), nil
 		}
 	}
-	return 0, 0, fmt.Errorf("the cluster already has the maximum of %d nodes", keys.NodeSlots)
+	return 0, 0, fmt.Errorf("the cluster already has the maximum of %d nodes", keys.NodeSlots-1)
 }
 
 // increment adds n to the allocators of the kinds, and returns the operations with their results.

@@ -17,6 +17,7 @@ import (
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/secret"
 )
 
 const (
@@ -161,7 +162,7 @@ func (w *writer) copyChanges(ctx context.Context, from remote, after, upTo hlc.T
 		if _, def := catalog.WithoutBranch(c.Key, c.Value); def != nil && c.Previous == nil {
 			branches = append(branches, def)
 		}
-		secrets = secrets || systemRows.Contains(c.Key) && bytes.Contains(c.Value, []byte("sealed:"))
+		secrets = secrets || systemRows.Contains(c.Key) && secret.OccursIn(c.Value)
 		return w.set(ctx, c.Key, c.Value)
 	})
 	if err == nil && secrets {
@@ -189,10 +190,14 @@ func (w *writer) copyBranch(ctx context.Context, from kv.Sender, def *branch.Def
 // copyBranches calls copyBranch for all branches, and writes their descriptors.
 func (w *writer) copyBranches(ctx context.Context, from kv.Sender, at hlc.Timestamp) error {
 	return w.o.n.backups.ExportRows(ctx, from, catalog.DescriptorSpan(), at, func(r backup.Record) error {
-		if _, def := catalog.WithoutBranch(r.Key, r.Value); def != nil {
-			return cmp.Or(w.copyBranch(ctx, from, def, at), w.flush(ctx), w.set(ctx, r.Key, r.Value))
+		_, def := catalog.WithoutBranch(r.Key, r.Value)
+		if def == nil {
+			return nil
 		}
-		return nil
+		if err := cmp.Or(w.copyBranch(ctx, from, def, at), w.flush(ctx)); err != nil {
+			return err
+		}
+		return w.set(ctx, r.Key, r.Value)
 	})
 }
 
@@ -291,7 +296,10 @@ func (o *owner) rewind(ctx context.Context, base hlc.Timestamp) error {
 		}
 		// set drops the jobs that stay with their cluster.
 		err = catalog.ScanAll(ctx, catalog.PastTxn{Sender: now.Sender, At: base}, jobs, func(key, value []byte) error { return w.set(ctx, key, value) })
-		return cmp.Or(err, w.copyBranches(ctx, now.Sender, base))
+		if err != nil {
+			return err
+		}
+		return w.copyBranches(ctx, now.Sender, base)
 	})
 }
 

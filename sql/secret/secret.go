@@ -146,6 +146,9 @@ func (r *Keyring) Rotate(ctx context.Context) (Key, error) {
 // sealedTexts matches a sealed text, also in the form that JSON gives to bytes. The length of the prefix is a multiple of three.
 var sealedTexts = regexp.MustCompile(prefix + `[0-9a-f]{16}:[\w-]+|` + base64.StdEncoding.EncodeToString([]byte(prefix)) + `[\w+/=]+`)
 
+// OccursIn reports whether a document has a sealed text.
+func OccursIn(document []byte) bool { return sealedTexts.Match(document) }
+
 // Reseal returns a document, such as JSON, whose sealed texts have the newest key. They keep their purposes. Texts that do not open
 // stay as they are.
 func (r *Keyring) Reseal(ctx context.Context, document string) string {

@@ -101,7 +101,7 @@ func (m *migration) execute(ctx context.Context) error {
 }
 
 // alter runs the statement in a transaction that it leaves open. It has the role of the source, which owns new objects. The result
-// has a sample of each new column with a default: the number of distinct values in two rows, followed by one of the values.
+// has a sample of each new column with a default: 1 if its first 10,000 values are equal and otherwise 2, followed by one of the values.
 func (m *migration) alter(ctx context.Context, s *session, defaults map[string]string) (samples map[string]string, err error) {
 	const columns = `SELECT attrelid || ' ' || attnum, c.oid::regclass, quote_ident(attname), (atthasdef OR attidentity <> '') AND attgenerated = ''
 		FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND attnum > 0 AND ` + withinReach
@@ -131,7 +131,7 @@ func (m *migration) alter(ctx context.Context, s *session, defaults map[string]s
 	var queries []string
 	for _, c := range after {
 		if before[c[0]] == "" && c[3] == "t" {
-			queries = append(queries, fmt.Sprintf("SELECT %s::text, count(DISTINCT v) || min(v) FROM (SELECT ROW(%s)::text FROM ONLY %s LIMIT 2) s (v)",
+			queries = append(queries, fmt.Sprintf("SELECT %s::text, least(count(DISTINCT v), 2) || min(v) FROM (SELECT ROW(%s)::text FROM ONLY %s LIMIT 10000) s (v)",
 				quote.Literal(c[1]+"."+c[2]), c[2], c[1]))
 		}
 	}

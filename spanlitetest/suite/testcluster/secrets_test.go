@@ -33,3 +33,27 @@ func TestKeyReachesAbsentNode(t *testing.T) {
 		eventually(t, func() bool { return hasKey(3) })
 	})
 }
+
+// TestRotationKeepsNewRules rotates the key for secrets while a change of the access rules commits.
+func TestRotationKeepsNewRules(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.New(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) {
+			cfg.BeforeCommit.Run = func(string) (func(), error) {
+				time.Sleep(500 * time.Millisecond)
+				return nil, nil
+			}
+		}})
+		s := connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET hba_rules = 'host all root all trust\nhost all all all ldap ldapurl=ldap://x/dc=x ldapbinddn=x ldapbindpasswd=y'")
+		rotated := make(chan error, 1)
+		time.AfterFunc(100*time.Millisecond, func() {
+			rotated <- Admin(c, 1, func(a *server.AdminClient) error {
+				_, err := a.RotateSecrets(t.Context())
+				return err
+			})
+		})
+		exec(t, s, "ALTER SYSTEM SET hba_rules = 'host all root all trust'")
+		require.ErrorContains(t, <-rotated, "has just changed")
+		require.Equal(t, "host all root all trust", exec(t, connect(t, c, 1), "SHOW hba_rules")[0][0])
+	})
+}

@@ -33,9 +33,11 @@ const (
 	delayMax = time.Minute
 )
 
-// Login describes a session. If User is empty, it is a session of the scheduler itself.
+// Login describes a session.
 type Login struct {
 	Database, User string
+	// Scheduler asks for a session of root that runs no code of users. User is then ignored.
+	Scheduler bool
 	// BeforeCommit is called before each commit with writes. An error rolls the transaction back.
 	BeforeCommit func(context.Context, catalog.Txn) error
 }
@@ -157,7 +159,7 @@ func (s *scheduler) asRoot(ctx context.Context, fn func(Session) error) error {
 	if db == nil || e == nil {
 		return errGone
 	}
-	session, err := s.Open(ctx, Login{Database: db.Head().Name})
+	session, err := s.Open(ctx, Login{Database: db.Head().Name, Scheduler: true})
 	if err != nil {
 		return err
 	}
