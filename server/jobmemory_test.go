@@ -52,3 +52,15 @@ func TestJobsCountMemory(t *testing.T) {
 		})
 	}
 }
+
+func TestJobsKeepToTheShare(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.SQLMemoryBytes = 200 << 20
+	c := connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, "create table t as select generate_series(1, 2000) n")
+	const change = "alter table t add check (repeat('x', 1 + 10000000 * (n = 7)::int) <> '')"
+	c.must(ctx, change)
+	c.must(ctx, "set spanlite.role_memory_share = 2")
+	require.Equal(t, "53200", code(c.exec(ctx, change)))
+	c.must(ctx, "create index concurrently on t (n)")
+}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -81,9 +82,10 @@ type jobShare struct {
 	*memory.Account
 }
 
-// jobMemory returns a share of the memory for queries. The job counts as the only session of a role.
-func (p *process) jobMemory() change.Share {
-	pool := p.memory.RoleShare().SessionShare()
+// jobMemory returns a share of the memory for queries, within that of the session which runs the job. Without one, the job counts as the
+// only session of a role.
+func (p *process) jobMemory(ctx context.Context) change.Share {
+	pool := cmp.Or(session.MemoryOf(ctx), p.memory.RoleShare()).SessionShare()
 	return jobShare{pool, pool.NewAccount()}
 }
 

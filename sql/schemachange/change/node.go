@@ -54,7 +54,7 @@ type Config struct {
 	// Memory opens an account in the node's memory for queries. UNDROP TABLE, RESTORE and vector indexes need it.
 	Memory func() Account
 	// JobMemory opens a share of this memory for a job. If it is nil, jobs are not limited.
-	JobMemory func() Share
+	JobMemory func(context.Context) Share
 	// Scheduler slows down jobs on a busy node. It may be nil.
 	Scheduler *priority.Scheduler
 	// VectorBytes is the part of this memory that the graphs of vector indexes may use. They also need the node's Clock.

@@ -29,7 +29,7 @@ func RunJob(ctx context.Context, e *change.Node, j *job.Job) error {
 	}
 	var memory change.Share
 	if e.Config.JobMemory != nil {
-		memory = e.Config.JobMemory()
+		memory = e.Config.JobMemory(ctx)
 		defer memory.Forget()
 	}
 	var err error = sqlstate.New(sqlstate.QueryCanceled, "job %d was cancelled", j.ID)
