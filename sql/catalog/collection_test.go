@@ -601,6 +601,14 @@ func TestCatalogSize(t *testing.T) {
 	require.True(t, h.coll.hasRoom(eve2, 32<<20))
 	require.True(t, h.coll.hasRoom(RoleRoot, catalogBytesMax))
 
+	// Concurrent transactions share the room.
+	other := NewCollection(h.src, nil, nil)
+	require.False(t, other.hasRoom(eve2, 48<<20))
+	h.coll.Release()
+	require.True(t, other.hasRoom(eve2, 48<<20))
+	other.Release()
+	require.Empty(t, h.src.uncommitted.growth)
+
 	e = h.src.snapshot.Edit()
 	own(eve2, catalogBytesMax/4)
 	h.src.snapshot = e.Finish(0)

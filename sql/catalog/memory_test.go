@@ -92,10 +92,13 @@ func (t *memTxn) commit() { t.s.data = t.data }
 
 // memSource is a Source over a memStore.
 type memSource struct {
-	s          *memStore
-	snapshot   *Snapshot
-	generation uint64
+	s           *memStore
+	snapshot    *Snapshot
+	generation  uint64
+	uncommitted Uncommitted
 }
+
+func (m *memSource) Uncommitted() *Uncommitted { return &m.uncommitted }
 
 func newMemSource(s *memStore) *memSource {
 	src := &memSource{s: s, snapshot: NewSnapshot()}

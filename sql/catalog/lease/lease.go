@@ -122,9 +122,10 @@ type Config struct {
 
 // Source provides the committed catalog of a node.
 type Source struct {
-	cfg        Config
-	snapshot   atomic.Pointer[catalog.Snapshot]
-	generation atomic.Uint64
+	cfg         Config
+	snapshot    atomic.Pointer[catalog.Snapshot]
+	generation  atomic.Uint64
+	uncommitted catalog.Uncommitted
 	// term is the node's lease.
 	term atomic.Pointer[term]
 	// awaited means that the lease has no witnesses yet, but will have some soon (Guarantee.Awaited).
@@ -253,6 +254,9 @@ func (s *Source) Node() keys.NodeID { return s.cfg.Node }
 
 // Virtual implements catalog.Source.
 func (s *Source) Virtual() catalog.VirtualSchemas { return s.cfg.Virtual }
+
+// Uncommitted lets the transactions of the node share the limit for the size of the catalog.
+func (s *Source) Uncommitted() *catalog.Uncommitted { return &s.uncommitted }
 
 // Refresh implements catalog.Source.
 func (s *Source) Refresh(ctx context.Context) error { return s.RefreshWith(ctx, nil) }
