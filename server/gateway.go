@@ -147,7 +147,10 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 	if g.standby, err = g.openStandby(ctx, d.admin.wire); err != nil {
 		return err
 	}
-	g.db = txn.NewDB(txn.Config{Sender: g.standby.Gate(rows), Clock: c.clock, Others: otherSnapshots{c.time, c.peers, c.clock}, Node: c.identity.Node, Logger: p.log})
+	g.db = txn.NewDB(txn.Config{
+		Sender: g.standby.Gate(rows), Clock: c.clock, Others: otherSnapshots{c.time, c.peers, c.clock}, Node: c.identity.Node, Logger: p.log,
+		KeyBytesMax: keyBytesMax(p.cfg.Gateway),
+	})
 	catalogDB := session.CatalogDB(g.db)
 	schemaLocks := schemalock.New(p.ctx, schemalock.Config{
 		Node: c.identity.Node, Clock: c.clock, DB: catalogDB, Logger: p.log, Spawn: p.spawn,

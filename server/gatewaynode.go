@@ -13,10 +13,11 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/roster"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
 
-// This file has the membership of gateway nodes (Startup.Gateway).
+// This file has the membership and the limits of gateway nodes (Startup.Gateway).
 //
 // A gateway node is an ordinary node with an empty store in memory. So it needs no second mechanism for heartbeats, time, catalog leases or
 // locks. Each of its starts joins the cluster with a new id, and the other nodes must forget the old one:
@@ -32,6 +33,8 @@ const (
 	// gatewaySilenceMax is longer than a catalog lease, and than the time for which the locks of a silent node last.
 	gatewaySilenceMax    = 30 * time.Second
 	gatewaySweepInterval = 5 * time.Second
+	// allowanceMin has room for two of the largest rows.
+	allowanceMin = 32 << 20
 )
 
 // leave ends the membership of a gateway node that has no sessions any more. After a failure, the others wait for gatewaySilenceMax.
@@ -112,4 +115,20 @@ func (c *cluster) confirmMembership(ctx context.Context) error {
 		return nil
 	}
 	return liveness.Confirm(ctx, c.dist, c.identity.Node)
+}
+
+// allowance implements rpc.ServiceConfig.Allowance. The roster knows each node that has a ticket.
+func (nw *network) allowance(node keys.NodeID) int64 {
+	if slices.ContainsFunc(nw.roster.Card().Members, func(m roster.Member) bool { return m.Node == node && m.Gateway }) {
+		return max(nw.proc.cfg.SQLMemoryBytes/8, allowanceMin)
+	}
+	return 0
+}
+
+// keyBytesMax returns txn.Config.KeyBytesMax. The state engine keeps the bounds of its blocks and files in memory, outside of all accounts.
+func keyBytesMax(gateway bool) int {
+	if gateway {
+		return 16 << 10
+	}
+	return 0
 }

@@ -86,7 +86,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 		spanAfter = 1 // tests have little data
 	}
 	c.graph = locktable.NewGraph(locktable.GraphConfig{
-		Node: c.identity.Node, Prober: &c.prober, MaxLocks: int(memoryShare(8, 64<<20) / locktable.LockBytes),
+		Node: c.identity.Node, Prober: &c.prober, MaxLocks: int(lockMemory() / locktable.LockBytes),
 		TableLocks: catalog.DescriptorSpan(), Time: p.cfg.Time, SpanAfter: spanAfter,
 	})
 	c.prober = locks.Prober{Requests: new(locks.Requests), Peers: c.peers, Graph: c.graph, Spawn: p.spawn}

@@ -29,6 +29,8 @@ type Config struct {
 	Node   keys.NodeID
 	// BufferBytesMax is the size of a write buffer above which its writes become intents before the commit. Default 16 MB.
 	BufferBytesMax int64
+	// KeyBytesMax limits the keys that are written. 0 means that only the size of a row is limited.
+	KeyBytesMax int
 	// IntentsMax is the maximum number of single keys in the list of intents that a transaction keeps, to resolve them at its
 	// end. Above it, the list contains spans. Default 20,000.
 	IntentsMax int
@@ -120,8 +122,33 @@ func (db *DB) Now() hlc.Timestamp { return db.cfg.Clock.Now() }
 
 // Send executes a batch outside of transactions.
 func (db *DB) Send(ctx context.Context, b *kv.Batch) error {
+	for i := 0; db.cfg.KeyBytesMax > 0 && i < len(b.Ops); i++ {
+		if err := db.checkKey(longestWrittenKey(&b.Ops[i])); err != nil {
+			return err
+		}
+	}
 	b.GatewayNode = db.cfg.Node
 	return db.cfg.Sender.Send(ctx, b)
+}
+
+func (db *DB) checkKey(size int) error {
+	if most := db.cfg.KeyBytesMax; most > 0 && size > most {
+		return &kv.TooLargeError{What: "index key", Size: int64(size), Limit: int64(most)}
+	}
+	return nil
+}
+
+func longestWrittenKey(o *kv.Op) (size int) {
+	if o.Kind.RowUse() == kv.WritesRow {
+		return len(o.Key)
+	}
+	rows := kv.Rows{Buf: o.Value}
+	for pos, more := 0, o.Kind == kv.OpPutRows; more; {
+		var key keys.Key
+		key, _, _, pos, more = rows.Next(pos)
+		size = max(size, len(key))
+	}
+	return size
 }
 
 // backdateMax limits how far in the past Increment writes a counter. A backup or branch of a moment in between skips the new numbers.

@@ -31,6 +31,9 @@ func (t *Txn) Write(ctx context.Context, w Write) (err error) {
 	if t.IsTemporary(w.Key) {
 		return t.writeTemporary(ctx, w)
 	}
+	if err := t.db.checkKey(len(w.Key)); err != nil {
+		return err
+	}
 	b := bufferedWrite{key: w.Key, value: w.Value, blind: w.Blind, amendment: w.Amend}
 	if w.Delete {
 		b.value = nil

@@ -64,7 +64,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/store", "kv kv/affinity kv/branch kv/liveness kv/mvcc kv/placement kv/recovery kv/replica kv/storage raftgroup"},
 	{"kv/dist", "kv"},
 	{"kv/changes", "kv"},
-	{"kv/rpc", "kv kv/dist kv/storage kv/store"},
+	{"kv/rpc", "kv kv/dist kv/replica kv/storage kv/store"},
 
 	// Transactions. The coordinator only knows a kv.Sender. The participant runs on the leaseholder, behind interfaces of
 	// kv/replica.

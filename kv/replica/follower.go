@@ -80,7 +80,7 @@ func (r *Replica) readAsFollower(ctx context.Context, b *kv.Batch) (err error) {
 		req.snapshot = r.cfg.Engine.NewSnapshot()
 		defer req.snapshot.Close()
 	}
-	err = r.p.Evaluate(ctx, req)
+	err = r.evaluate(ctx, req)
 	// The leaseholder must answer if the read has met an intent, or if data may have been removed before the read saw it.
 	if _, met := errors.AsType[*kv.IntentError](err); met ||
 		shape%2 != 0 || r.shape.Load() != shape || r.refuse.Load() != nil || req.ReadTS <= r.GCThreshold() {

@@ -150,7 +150,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 		req.sequenced = true
 		ok, err = r.p.Sequence(req)
 		if ok && err == nil {
-			err = r.p.Evaluate(ctx, req)
+			err = r.evaluate(ctx, req)
 			switch err {
 			case nil:
 				if !r.mustEvaluateAgain(req) {

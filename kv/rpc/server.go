@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -22,6 +23,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
 )
@@ -37,6 +39,8 @@ type ServiceConfig struct {
 	// MaxInFlight limits the requests of one stream that are executed at the same time. Further requests are refused. Default
 	// 8192, because requests that wait for a lock count too. Batches and exchanges are counted separately.
 	MaxInFlight int
+	// Allowance returns the size of the replica.Allowance for a stream of a node, or 0 if it has no limit. It may be nil.
+	Allowance func(keys.NodeID) int64
 	// Starting returns the error for calls without a handler while more handlers will be registered, and nil afterwards. It may be nil.
 	Starting func() error
 }
@@ -265,6 +269,8 @@ type serverStream struct {
 	from  keys.NodeID
 	w     *writer
 	links links
+	// allowance is nil if the node has no limit.
+	allowance *replica.Allowance
 
 	mu sync.Mutex
 	// batches and exchanges have the busy workers by the id of their request.
@@ -283,6 +289,11 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	ss := &serverStream{s: s, st: s.backend(), from: from.node, batches: make(map[uint64]*worker), exchanges: make(map[uint64]*worker)}
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
+	}
+	if s.cfg.Allowance != nil {
+		if n := s.cfg.Allowance(from.node); n > 0 {
+			ss.allowance = replica.NewAllowance(n)
+		}
 	}
 	// The client waits for the header before it sends requests.
 	if err := g.SendHeader(nil); err != nil {
@@ -315,6 +326,9 @@ func (s *Service) batches(g grpc.ServerStream) error {
 			return err
 		}
 		err := readFrame(m.b, s.cfg.Clock.Receive, func(r record) error {
+			if ss.allowance != nil && cap(m.b) > max(2*len(r.payload), pooledBytesMin) {
+				r.payload = bytes.Clone(r.payload) // a request that waits must not keep the frame
+			}
 			switch r.kind {
 			case recordRequest, recordExchange:
 				ss.request(ctx, &wg, task{record: r})

@@ -8,10 +8,14 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/replica"
 )
 
 // idleWorkersMax is the number of workers that a stream keeps while they have no request.
 const idleWorkersMax = 64
+
+// opBytes is the approximate memory of a decoded operation, without its keys and values.
+const opBytes = 512
 
 // worker is a goroutine that executes requests of a stream, one at a time. Each request needs a goroutine, because it may wait for
 // a lock. Workers are reused, because growing a new stack costs a third as much as the read of a row.
@@ -20,6 +24,8 @@ type worker struct {
 	next  chan task
 	batch kv.Batch
 	reply []byte
+	// claim is nil unless the stream has an allowance.
+	claim *replica.Claim
 	// cancel cancels the request and ends the worker.
 	cancel context.CancelFunc
 }
@@ -80,6 +86,9 @@ func (ss *serverStream) request(ctx context.Context, wg *sync.WaitGroup, r task)
 	} else {
 		w = &worker{next: make(chan task, 1)}
 		ctx, w.cancel = context.WithCancel(ctx)
+		if ss.allowance != nil {
+			ctx, w.claim = ss.allowance.NewClaim(ctx)
+		}
 		wg.Go(func() { ss.work(ctx, w) })
 	}
 	busy[r.id] = w
@@ -94,7 +103,7 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 		if r.kind == recordExchange {
 			ss.serveExchange(ctx, w, r)
 		} else {
-			ss.serveBatch(ctx, &w.batch, r)
+			ss.serveBatch(ctx, w, r)
 		}
 		if !ss.rest(ctx, w) {
 			return
@@ -102,11 +111,21 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 	}
 }
 
-// serveBatch executes and answers a request, with the memory of b.
-func (ss *serverStream) serveBatch(ctx context.Context, b *kv.Batch, r task) {
-	rows, err := ss.execute(ctx, r, b)
+// serveBatch executes and answers a request.
+func (ss *serverStream) serveBatch(ctx context.Context, w *worker, r task) {
+	defer w.claim.Release()
+	b := &w.batch
+	rows, err := ss.execute(ctx, r, b, w.claim)
+	if w.claim.Missed(err) {
+		dropFilters(b)
+		if w.claim.AwaitRoom(ctx) {
+			rows, err = ss.execute(ctx, r, b, w.claim)
+		}
+	}
+	dropFilters(b)
 	r.link.end(b, err)
 	ss.leave(r)
+	r.payload = nil // the reply may have to wait
 	ss.reply(r.record, b, err)
 	if rows != nil {
 		b.Ops[0].Rows = nil
@@ -120,13 +139,20 @@ func (ss *serverStream) serveBatch(ctx context.Context, b *kv.Batch, r task) {
 
 // execute decodes a request into b and executes it. If the request is a single scan, pooled is the buffer of its rows. The caller
 // returns it to rowsPool after the reply.
-func (ss *serverStream) execute(ctx context.Context, r task, b *kv.Batch) (pooled *kv.Rows, err error) {
+func (ss *serverStream) execute(ctx context.Context, r task, b *kv.Batch, claim *replica.Claim) (pooled *kv.Rows, err error) {
 	ctx, cancel := r.withDeadline(ctx)
 	defer cancel()
 	if r.kind == recordNext {
 		err = r.link.follow(ctx, ss.s.cfg.Codec, b)
-	} else {
+	} else if err = claim.Admit(int64(len(r.payload))); err == nil {
 		err = ss.s.cfg.Codec.DecodeBatch(r.payload, b)
+	} else {
+		b.Ops = nil
+	}
+	if err == nil {
+		if err = claim.Admit(int64(len(r.payload) + len(b.Ops)*opBytes)); err != nil {
+			*b = kv.Batch{}
+		}
 	}
 	if err == nil {
 		if isScan(b) {
@@ -138,6 +164,13 @@ func (ss *serverStream) execute(ctx context.Context, r task, b *kv.Batch) (poole
 	}
 	b.Now = max(b.Now, ss.s.cfg.Clock.Peek())
 	return pooled, err
+}
+
+// dropFilters frees the buffers of the filters of a batch that has been executed.
+func dropFilters(b *kv.Batch) {
+	for i := range b.Ops {
+		b.Ops[i].Filter = nil
+	}
 }
 
 // rest makes a worker idle. It returns false if the worker must end instead.

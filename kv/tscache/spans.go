@@ -28,6 +28,9 @@ type bound struct {
 // maxBounds is the maximum number of boundaries. With keys of usual length, they need 2 MiB.
 const maxBounds = 1 << 14
 
+// boundBytesMax is the maximum length of a boundary. A span with longer keys is widened.
+const boundBytesMax = 256
+
 func newBounds() *btree.BTreeG[bound] {
 	return btree.NewG(16, func(a, b bound) bool { return bytes.Compare(a.key, b.key) < 0 })
 }

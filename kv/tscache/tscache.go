@@ -241,6 +241,9 @@ func (c *Cache) addSpanLocked(start, end keys.Key, m mark) {
 	if m.ts < c.mu.floor.ts {
 		return
 	}
+	if start = start[:min(len(start), boundBytesMax)]; len(end) > boundBytesMax {
+		end = keys.PrefixEnd(end[:boundBytesMax])
+	}
 	c.mu.spans.add(start, end, m)
 	c.mu.latestSpan = max(c.mu.latestSpan, m.ts)
 	if c.mu.spans.len() > maxBounds {

@@ -3,6 +3,7 @@ package tscache
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -250,4 +251,13 @@ func TestReadsLeaveRecordsAlone(t *testing.T) {
 	require.Equal(t, hlc.Timestamp(60), c.GetRecord(k(8)))
 	ts, _ := c.GetPoint(k(8))
 	require.Equal(t, hlc.Timestamp(1), ts)
+}
+
+func TestLongBoundsAreWidened(t *testing.T) {
+	c, long := New(1), strings.Repeat("m", boundBytesMax)
+	c.AddSpan(keys.Key(long+"b"), keys.Key(long+"d"), 7, kv.TxnID{})
+	for key, want := range map[string]hlc.Timestamp{long[1:]: 1, long: 7, long + "c": 7, long + "z": 7, long[1:] + "n": 1} {
+		ts, _ := c.GetPoint(keys.Key(key))
+		require.Equal(t, want, ts)
+	}
 }

@@ -298,7 +298,7 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Limits.RoleLow = s == "low" }},
 	{Name: "spanlite.run_user_code", Kind: Bool, Context: Superuser, Boot: "on", Category: catClient, Desc: "Allows user-defined functions and the CHECK constraints of domains to run.",
 		apply: func(v *Values, s string) { v.NoUserCode = s == "off" }},
-	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 16 << 20, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
+	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 256 << 10, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
 		apply: func(v *Values, s string) { v.ScanPageBytes = int64(atoi(s)) }},
 	{Name: "spanlite.traceparent", Kind: String, Context: User, Category: "Statistics / Monitoring", Desc: "Sets the span of a distributed trace to which statements belong, in the format of W3C Trace Context.",
 		parse: parseTraceParent,

@@ -43,7 +43,7 @@ type GraphConfig struct {
 	Time *tick.Clock
 }
 
-// LockBytes is the approximate memory of a lock, in bytes.
+// LockBytes is the approximate memory of a lock, in bytes. A lock on a longer key counts as several.
 const LockBytes = 250
 
 // DefaultMaxLocks locks need 64 MB.

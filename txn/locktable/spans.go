@@ -127,7 +127,7 @@ func (t *Table) maybeCoverLocked(key keys.Key, mode spanMode, seq uint32) *rowSt
 		x.ascending = 0
 	}
 	begins := x.ascending >= t.graph.cfg.SpanAfter
-	if !begins && x.covered == 0 {
+	if !begins && x.covered == 0 || weight(key) > 1 {
 		return nil
 	}
 	at, within := t.searchSpansLocked(key)
@@ -153,8 +153,7 @@ func (t *Table) maybeCoverLocked(key keys.Key, mode spanMode, seq uint32) *rowSt
 func (t *Table) countCoveredLocked(l *spanLock, n int) {
 	l.covered += n
 	l.txn.covered += n
-	t.mu.locks += n
-	t.graph.locks.Add(int64(n))
+	t.countLocked(n)
 }
 
 // uncoverLocked releases row i. tidyLocked must follow.

@@ -210,6 +210,14 @@ func (t *Table) acquireLocked(w *Waiter, key keys.Key, txn *kv.TxnMeta, s kv.Loc
 	return &own.rowState, nil
 }
 
+// weight returns the number of locks as which a lock on key counts.
+func weight(key keys.Key) int { return 1 + len(key)/LockBytes }
+
+func (t *Table) countLocked(n int) {
+	t.mu.locks += n
+	t.graph.locks.Add(int64(n))
+}
+
 // fullLocked reports whether the transaction can take no more locks.
 func (t *Table) fullLocked(id kv.TxnID) bool {
 	held := 0
@@ -523,7 +531,7 @@ func (t *Table) releaseManyLocked(x *txnState, span keys.Span) {
 	gone := 0
 	for _, k := range x.held {
 		if goes(k) {
-			gone++
+			gone += weight(k.key)
 		}
 	}
 	if gone < t.mu.locks/4 {
@@ -540,8 +548,7 @@ func (t *Table) releaseManyLocked(x *txnState, span keys.Span) {
 	}
 	clear(x.held[len(kept):])
 	x.held = kept
-	t.mu.locks -= gone
-	t.graph.locks.Add(-int64(gone))
+	t.countLocked(-gone)
 	// Each remaining key has a holder.
 	t.mu.keys = make(map[uint64]*keyState, t.mu.locks)
 	for _, x := range t.mu.txns {
@@ -824,7 +831,7 @@ func (t *Table) maybeFreeKeyLocked(k *keyState) {
 		}
 		p.next = k.next
 	}
-	if t.mu.free >= freeMax {
+	if t.mu.free >= freeMax || weight(k.key) > 1 {
 		if len(t.mu.keys) == 0 {
 			t.mu.keys = make(map[uint64]*keyState) // maps do not shrink
 		}
@@ -875,6 +882,9 @@ func (t *Table) maybeFreeTxnLocked(x *txnState) {
 	if cap(x.held) > freeMax {
 		x.held = nil
 	}
+	if weight(x.meta.Anchor) > 1 {
+		return
+	}
 	x.next = t.mu.freeTxns
 	t.mu.freeTxns = x
 }
@@ -885,8 +895,7 @@ func (t *Table) holdLocked(k *keyState, x *txnState, s kv.LockStrength, seq uint
 	if h == nil {
 		h = k.addHolder(holder{txn: x, heldIdx: len(x.held), since: t.mu.since})
 		x.held = append(x.held, k)
-		t.mu.locks++
-		t.graph.locks.Add(1)
+		t.countLocked(weight(k.key))
 	}
 	if s > h.strength {
 		// Forget what was read under the weaker lock, which may have allowed other transactions to write the key.
@@ -912,7 +921,6 @@ func (t *Table) dropLocked(k *keyState, id kv.TxnID) {
 	k.removeHolder(h)
 	x.held[last] = nil
 	x.held = x.held[:last]
-	t.mu.locks--
-	t.graph.locks.Add(-1)
+	t.countLocked(-weight(k.key))
 	t.maybeFreeTxnLocked(x)
 }

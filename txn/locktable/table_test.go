@@ -300,6 +300,19 @@ func TestTableFull(t *testing.T) {
 	require.ErrorAs(t, err, &full)
 }
 
+func TestLongKeysCountMore(t *testing.T) {
+	tab := New(NewGraph(GraphConfig{MaxLocks: 100, SpanAfter: 1}))
+	long := strings.Repeat("x", 9*LockBytes)
+	for i := range 10 {
+		mustHold(t, tab, 1, fmt.Sprint(long, i), kv.LockUpdate)
+	}
+	_, err := tab.Acquire(new(Waiter), keys.Key("y"), testTxn(1), kv.LockUpdate, 1, kv.WaitBlock)
+	require.ErrorAs(t, err, new(*kv.TooLargeError))
+	tab.ReleaseTxn(testTxn(1).ID)
+	require.Zero(t, tab.graph.Locks())
+	require.Zero(t, tab.mu.free)
+}
+
 // TestTableReserve checks that one transaction cannot take all locks, because some are reserved for others.
 func TestTableReserve(t *testing.T) {
 	tab := New(NewGraph(GraphConfig{MaxLocks: 2 * fewLocks}))

@@ -19,6 +19,13 @@ func (e *evaluation) resolveFirst(c *kv.Conflict, span keys.Span) error {
 // skipAhead is the minimum number of rows that a scan with SKIP LOCKED reads at a time.
 const skipAhead = 64
 
+// dropLargePage frees the page of a locking scan that must wait, unless it is small.
+func (st *request) dropLargePage() {
+	if st.waiting && cap(st.rows.Buf) > 16<<10 {
+		st.rows = kv.Rows{}
+	}
+}
+
 // lockingScan locks each row before it returns it, and reads the newest versions.
 //
 // With SKIP LOCKED, only the returned rows count as read. Skipped rows and the gaps between rows do not. Otherwise, workers of a
@@ -32,6 +39,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	start, end := o.Key, o.EndKey
 	taken := int64(0)
 	newestTaken := hlc.Timestamp(0)
+	defer e.st.dropLargePage()
 	// Several pages are needed only if rows can be skipped.
 	for {
 		page := &e.st.rows

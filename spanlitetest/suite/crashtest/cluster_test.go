@@ -61,7 +61,7 @@ type cluster struct {
 	nodes []*process
 }
 
-// process is one node. Its folder and addresses stay the same after a restart.
+// process is one node. Its folder and addresses stay the same after a restart. A gateway node has no store.
 type process struct {
 	c                *cluster
 	i                int
@@ -163,7 +163,11 @@ func (p *process) start() {
 	log, err := os.OpenFile(p.log, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	require.NoError(t, err)
 	defer log.Close()
-	args := []string{"start", "--store=" + p.store, "--listen-addr=" + p.listen, "--sql-addr=" + p.sql, "--http-addr=" + p.web, "--cache=67108864"}
+	args := []string{"start", "--store=" + p.store, "--cache=67108864"}
+	if p.store == "" {
+		args = []string{"start", "--gateway"}
+	}
+	args = append(args, "--listen-addr="+p.listen, "--sql-addr="+p.sql, "--http-addr="+p.web)
 	if p.join != "" {
 		args = append(args, "--join="+p.join)
 	}

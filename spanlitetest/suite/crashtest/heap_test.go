@@ -3,9 +3,11 @@ package crashtest
 import (
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -61,4 +63,35 @@ func TestTextsAreBounded(t *testing.T) {
 	}
 	require.Empty(t, answer(url, "CREATE TABLE t (a int); ALTER TABLE t ADD b r33 DEFAULT "+nested+"::r33"))
 	require.Regexp(t, "^t\n$|53200", answer(url, "SELECT length(attmissingval::text) < 1e8 FROM pg_attribute WHERE attrelid = 't'::regclass AND attname = 'b'"))
+}
+
+// TestGatewayNodeContainsAttacks sends statements through a gateway node. Without limits, each kind needs a gigabyte on the leaseholder.
+func TestGatewayNodeContainsAttacks(t *testing.T) {
+	t.Setenv("GOMEMLIMIT", "400MiB")
+	c := newCluster(t, 1, "--max-sql-memory=268435456")
+	data, gateway := c.nodes[0], c.add()
+	t.Setenv("GOMEMLIMIT", "2GiB")
+	gateway.store, gateway.join = "", data.listen
+	gateway.start()
+	gateway.awaitSQL(time.Minute)
+	require.Empty(t, answer(data.libpqURL(), "CREATE USER u; GRANT CREATE ON SCHEMA public TO u"))
+	url := strings.Replace(gateway.libpqURL(), "root@", "u@", 1)
+	require.Empty(t, answer(url, `CREATE TABLE wide (a int PRIMARY KEY, c text STORAGE PLAIN); INSERT INTO wide VALUES (1, repeat('x', 8000000));
+		CREATE TABLE added AS SELECT generate_series(1, 2100) a;
+		ALTER TABLE added ADD c text DEFAULT repeat('x', 200000); CREATE TABLE named (a text PRIMARY KEY)`))
+	for _, attack := range []struct {
+		sessions  int
+		statement string
+	}{
+		{150, "SELECT a FROM wide WHERE a = 1"},
+		{3, "SELECT max(octet_length(c)) FROM added WHERE a > 0"},
+		{1, "DO $$ BEGIN FOR i IN 1..500 LOOP PERFORM FROM named WHERE a > i || repeat('x', 1000000) AND a < i || repeat('y', 1000000); END LOOP; END $$"},
+	} {
+		var sessions sync.WaitGroup
+		for range attack.sessions {
+			sessions.Go(func() { assert.Regexp(t, `^\d*\n?$|53200|too much memory`, answer(url, attack.statement)) })
+		}
+		sessions.Wait()
+		require.Less(t, c.memory()[0].resident, 800, attack.statement)
+	}
 }

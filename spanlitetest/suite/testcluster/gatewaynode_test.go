@@ -133,7 +133,8 @@ func TestGatewayNodeKeepsItsWork(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c, s := withGatewayNode(t, cluster.Options{})
 		exec(t, s, `CREATE TABLE t (id int PRIMARY KEY, name varchar(20), price numeric(10, 2), free numeric, at timestamp, doc jsonb);
-			INSERT INTO t SELECT g, 'n' || g % 3, g, g, '2020-01-01', '{}' FROM generate_series(1, 3000) g; ANALYZE t`)
+			INSERT INTO t SELECT g, 'n' || g % 3, g, g, '2020-01-01', '{}' FROM generate_series(1, 3000) g; ANALYZE t;
+			ALTER TABLE t ADD short text DEFAULT 'x', ADD long text DEFAULT repeat('x', 2000)`)
 		for query, sent := range map[string]bool{
 			"SELECT name, count(*), sum(price * (1 - 0.1) * id), max(name) FROM t GROUP BY 1":           true,
 			"SELECT date_trunc('day', at), avg(id) FROM t WHERE name LIKE '%1' AND free > 0 GROUP BY 1": true,
@@ -141,11 +142,23 @@ func TestGatewayNodeKeepsItsWork(t *testing.T) {
 			"SELECT id FROM t WHERE length(repeat(name, id)) = 0":                                       false,
 			"SELECT id FROM t WHERE name ~ 'a+b'":                                                       false,
 			"SELECT id FROM t WHERE price * 1e900 < 0":                                                  false,
+			"SELECT min(short), max(short) FROM t":                                                      true,
+			"SELECT max(long) FROM t":                                                                   false,
+			"SELECT min(short), max(short), max(short) FILTER (WHERE id > 1) FROM t GROUP BY short":     false,
 			"SELECT sum(free * free) FROM t":                                                            false,
 			"SELECT id FROM t WHERE 0 > id" + strings.Repeat(" + id", 150):                              false,
 		} {
 			plan := fmt.Sprint(exec(t, s, "EXPLAIN ANALYZE "+query))
 			require.Equal(t, sent, !strings.Contains(plan, "Rows Moved: 3000]"), "%s: %s", query, plan)
+		}
+
+		for _, text := range []string{
+			"CREATE TABLE k (a text PRIMARY KEY); INSERT INTO k VALUES (repeat('x', 20000))",
+			"CREATE INDEX ON t ((name || repeat('x', 20000 * (id = 7)::int)))",
+			"CREATE INDEX CONCURRENTLY ON t ((name || repeat('x', 20000 * (id = 7)::int)))",
+		} {
+			_, err := s.Exec(t.Context(), text)
+			require.ErrorContains(t, err, "index key of", text)
 		}
 
 		// The other nodes undo an index instead of evaluating its expression.

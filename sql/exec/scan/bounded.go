@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -17,7 +18,43 @@ const (
 	boundedBytesMax = 256 << 10
 	// shortBytesMax is the length of the longest text or number that counts as small.
 	shortBytesMax = 64
+	// missingBytesMax limits the values that a row has without storing them (catalog.Column.Missing).
+	missingBytesMax = 1 << 10
+	// copiesMax limits the casts, keys and aggregates that copy one column whose values may be long.
+	copiesMax = 3
 )
+
+// hasBoundedRows reports whether the rows of a scan are not much larger when they are decoded.
+func hasBoundedRows(n *plan.PTableScan) bool {
+	missing := 0
+	for _, o := range n.Ords {
+		if o >= 0 && o < len(n.Table.Columns) {
+			missing += len(n.Table.Columns[o].Missing)
+		}
+	}
+	return len(n.Ords) <= boundedNodesMax && missing <= missingBytesMax
+}
+
+// hasFewCopies checks copiesMax.
+func hasFewCopies(all []expr.Expr) bool {
+	copies, most := map[int]int{}, 0
+	for _, root := range all {
+		expr.Walk(root, func(e expr.Expr) bool {
+			if _, plain := e.(*expr.ColumnRef); plain && e != root || !isStored(e) {
+				return true
+			}
+			expr.Walk(e, func(e expr.Expr) bool {
+				if c, ok := e.(*expr.ColumnRef); ok && !isSmall(c) && (c.T.Typmod < 0 || c.T.Typmod > missingBytesMax) {
+					copies[c.Ordinal]++
+					most = max(most, copies[c.Ordinal])
+				}
+				return true
+			})
+			return true
+		})
+	}
+	return most <= copiesMax
+}
 
 // isBounded reports whether the conditions, keys and aggregates of a program create only small values.
 func isBounded(all []expr.Expr) bool {
@@ -28,7 +65,7 @@ func isBounded(all []expr.Expr) bool {
 			return nodes <= boundedNodesMax
 		})
 	}
-	return nodes <= boundedNodesMax && every(all, isStoredOrSmall)
+	return nodes <= boundedNodesMax && every(all, isStoredOrSmall) && hasFewCopies(all)
 }
 
 func isStoredOrSmall(e expr.Expr) bool { return isStored(e) || isSmall(e) }

@@ -84,7 +84,7 @@ func (r *State) push(n *plan.PTableScan, conds []expr.Expr, agg *plan.PAggregate
 	if agg == nil && top.Limit > 0 {
 		encodeTopN(w, top)
 	}
-	if !w.OK || r.remote.OnlyBounded && (len(w.Buf) > boundedBytesMax || !isBounded(sent)) {
+	if !w.OK || r.remote.OnlyBounded && (len(w.Buf) > boundedBytesMax || !hasBoundedRows(n) || !isBounded(sent)) {
 		return nil
 	}
 	return &pushdown{program: w.Buf, local: r.remote}
