@@ -100,5 +100,5 @@ func (n *Node) admitClients() {
 	p.spawn(func(ctx context.Context) { n.gateway.protectSnapshots(ctx, p.log) })
 	n.pages = newMux(n.readyPages())
 	n.clients.node.Store(n)
-	n.clients.wire.Open(pgwire.Backend{NewSession: n.gateway.sql.NewSession, Auth: n.gateway.auth, Node: uint32(n.net.identity.Node), Audit: n.gateway.audit})
+	n.clients.wire.Open(pgwire.Backend{NewSession: n.gateway.newClientSession, Auth: n.gateway.auth, Node: uint32(n.net.identity.Node), Audit: n.gateway.audit})
 }

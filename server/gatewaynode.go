@@ -14,7 +14,10 @@ import (
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/roster"
+	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // This file has the membership and the limits of gateway nodes (Startup.Gateway).
@@ -115,6 +118,14 @@ func (c *cluster) confirmMembership(ctx context.Context) error {
 		return nil
 	}
 	return liveness.Confirm(ctx, c.dist, c.identity.Node)
+}
+
+// newClientSession implements pgwire.NewSession. A gateway node that has lost its cluster refuses clients, so that they try their next address.
+func (g *gateway) newClientSession(ctx context.Context, args session.Args, client session.Client) (*sql.Session, error) {
+	if g.proc.cfg.Gateway && g.cluster.cutOff() && g.catalog.Check() != nil {
+		return nil, sqlstate.New(sqlstate.CannotConnectNow, "this gateway node does not reach a majority of the nodes")
+	}
+	return g.sql.NewSession(ctx, args, client)
 }
 
 // allowance implements rpc.ServiceConfig.Allowance. The roster knows each node that has a ticket.

@@ -123,7 +123,7 @@ func (o *startOptions) resolve() error {
 	o.cfg.Log.File, o.cfg.Flags = o.log.file, config.Values(o.flags)
 	for _, name := range storeFlags {
 		if o.cfg.Gateway && config.Source(o.flags.Lookup(name)) != "" {
-			return fmt.Errorf("--%s has no effect on a gateway node", name)
+			return fmt.Errorf("a gateway node stores nothing, so --gateway excludes --%s", name)
 		}
 	}
 	switch {

@@ -117,7 +117,9 @@ func TestRemovedGatewayNode(t *testing.T) {
 		exec(t, s, "BEGIN; INSERT INTO t VALUES (1)")
 		c.Partition(gatewayNode)
 		time.Sleep(time.Minute)
-		c.Net.Heal()
+		_, err := Connect(t.Context(), c, gatewayNode)
+		require.ErrorContains(t, err, "does not reach a majority")
+		c.Heal()
 		for _, text := range []string{"COMMIT", "INSERT INTO t VALUES (2)"} {
 			_, err := s.Exec(t.Context(), text)
 			require.Error(t, err)
