@@ -32,6 +32,10 @@ func (g *gateway) localOutcome(_ context.Context, id kv.TxnID) (out host.TxnOutc
 // does not know the transaction, its coordinator has ended, and the ranges decide. If the gateway does not answer, the
 // coordinator may still be alive. Then the ranges are only asked whether the transaction has committed.
 func (g *gateway) TxnOutcome(ctx context.Context, h txn.Handle) (host.TxnOutcome, error) {
+	if site := g.standby.Site(); site.ReadOnly || h.StartTS < site.Since {
+		// It may have run in the other cluster of a pair, or have committed behind the fence.
+		return host.TxnOutcome{Outcome: txn.Forgotten}, nil
+	}
 	var out host.TxnOutcome
 	var err error
 	if h.Gateway == g.cluster.identity.Node {

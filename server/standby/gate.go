@@ -54,11 +54,12 @@ func writesData(o kv.Op) bool {
 	if o.Kind == kv.OpIncrement && o.Delta == 0 && o.Ahead > 0 { // it reads a sequence
 		return false
 	}
+	if o.Kind == kv.OpEndTxn { // the intents may be older than the fence; without SentAt, the transaction is decided or prepared already
+		return o.End.Commit && o.End.SentAt != 0 && slices.ContainsFunc(o.End.Intents, func(s keys.Span) bool { return s.End != nil || copied(s.Start) })
+	}
 	rows := o.Kind.RowUse() == kv.WritesRow || o.Kind.Effect() == kv.AddsRows || o.Kind == kv.OpDeleteRange || o.Kind == kv.OpClear
 	return rows && (copied(o.Key) || slots.Contains(o.Key))
 }
 
 // copied reports whether a standby gets the values of a key from its primary.
-func copied(key keys.Key) bool {
-	return backupjob.BelongsInBackup(key, nil) && !catalog.IsAdvisoryKey(key)
-}
+func copied(key keys.Key) bool { return backupjob.BelongsInBackup(key, nil) }

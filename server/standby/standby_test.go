@@ -25,13 +25,16 @@ func (s *countingSender) Send(context.Context, *kv.Batch) error {
 
 func TestGate(t *testing.T) {
 	row, sequence := keys.IndexPrefix(nil, keys.FirstUserTable, 1), catalog.SystemKey(catalog.SysSequences, 1)
+	intents := []keys.Span{{Start: row}}
 	harmless := []kv.Op{
 		{Kind: kv.OpGet, Key: row}, {Kind: kv.OpResolveIntent, Key: row}, {Kind: kv.OpIncrement, Key: sequence, Ahead: 32},
 		{Kind: kv.OpCompareAndPut, Key: catalog.SystemKey(catalog.SysLeases, 1)},
+		{Kind: kv.OpEndTxn, Key: row, End: &kv.EndTxn{Intents: intents}}, {Kind: kv.OpEndTxn, Key: row, End: &kv.EndTxn{Commit: true, Intents: intents}},
 	}
 	writes := []kv.Op{
 		{Kind: kv.OpPut, Key: row}, {Kind: kv.OpPutRows, Key: row}, {Kind: kv.OpDeleteRange, Key: row}, {Kind: kv.OpDelete, Key: jobs.Start},
 		{Kind: kv.OpIncrement, Key: sequence, Delta: 1, Ahead: 32}, {Kind: kv.OpIncrement, Key: sequence}, {Kind: kv.OpCompareAndPut, Key: slots.Start},
+		{Kind: kv.OpEndTxn, Key: row, End: &kv.EndTxn{Commit: true, SentAt: 1, Intents: intents}},
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // a write that waits fails

@@ -225,7 +225,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			}
 			began = true
 		}
-		if mode > UseDefinition && c.txn != nil && read.ValidFrom != 0 && t.Persistence != 't' {
+		if mode > UseDefinition && c.txn != nil && read.ReadableFrom() != 0 && t.Persistence != 't' {
 			if err := c.catchUp(ctx, read.ReadableFrom()); err != nil {
 				return false, err
 			}

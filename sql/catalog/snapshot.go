@@ -33,6 +33,8 @@ type Snapshot struct {
 	visits *atomic.Int64
 	// bytes is the sum of the sizes of all descriptors.
 	bytes int
+	// replaced has the tables whose rows have new keys, until Date is called.
+	replaced []*Table
 	// undated has the tables with a new ValidFrom, until Date is called.
 	undated []*Table
 	// undatedRevisions has the databases whose revision.validFrom waits for Date.
@@ -130,8 +132,12 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 			s.revisions.ReplaceOrInsert(r)
 		}
 	}
-	s.undated, s.undatedRevisions = nil, nil
+	s.undated, s.replaced, s.undatedRevisions = nil, nil, nil
 }
+
+// DateReplaced makes Date also treat new and truncated tables as if they had a new ValidFrom. Older snapshots would find them empty.
+// A standby needs this, because the changes of its primary do not wait for its readers.
+func (s *Snapshot) DateReplaced() { s.undated = append(s.undated, s.replaced...) }
 
 // MemoryBytes returns the estimated memory of the descriptors, and of their indexes in s.
 func (s *Snapshot) MemoryBytes() int64 {
@@ -205,6 +211,9 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 			t.rt.committedBy = old.rt.committedBy
 		} else if t.ValidFrom != 0 {
 			e.s.undated = append(e.s.undated, t)
+		}
+		if old, ok := old.(*Table); t.Persistence != 't' && (!ok || old.Primary.ID != t.Primary.ID) {
+			e.s.replaced = append(e.s.replaced, t)
 		}
 	}
 	e.put[id] = true

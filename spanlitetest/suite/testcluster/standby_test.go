@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server"
@@ -41,6 +42,9 @@ type standbySite struct {
 	starting atomic.Int32
 	// abroad has the host of each node in the other network.
 	abroad sync.Map
+	// gateway is the number of the gateway node, or 0. gatewayAway says that it has ended on purpose.
+	gateway     int
+	gatewayAway bool
 }
 
 type siteNetwork struct {
@@ -56,6 +60,7 @@ func (n siteNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	return n.abroad().Dial(ctx, addr)
 }
 
+// newStandbySite starts the nodes with data. The seed decides whether they are encrypted. Nodes that are added later are gateway nodes.
 func newStandbySite(t *testing.T, seed uint64, nodes int, port string) *standbySite {
 	s := &standbySite{t: t, port: port}
 	s.Cluster = cluster.New(t, cluster.Options{
@@ -63,6 +68,9 @@ func newStandbySite(t *testing.T, seed uint64, nodes int, port string) *standbyS
 		Config: func(node int, cfg *server.Config) {
 			if cfg.ListenAddr = s.addr(node); nodes > 1 {
 				cfg.RangeMaxBytes = 1 << 20
+			}
+			if cfg.Gateway = node > nodes; !cfg.Gateway && seed%5 < 2 {
+				cfg.EncryptionKey = encryption.Fixed(encryption.Key{byte(node), byte(seed)})
 			}
 			for i, addr := range cfg.Join {
 				cfg.Join[i] = strings.Replace(addr, server.DefaultListenPort, port, 1)
@@ -109,6 +117,24 @@ func (s *standbySite) crash(node int, silent bool) {
 	s.Crash(node, cluster.CrashMode{Silent: silent})
 }
 
+// maybeEndGateway may stop or kill the gateway node, until resume is called.
+func (s *standbySite) maybeEndGateway(rng *rand.Rand) (resume func()) {
+	switch how := rng.IntN(6); {
+	case s.gateway == 0 || how > 2:
+		return func() {}
+	case how == 2:
+		require.NoError(s.t, s.Stop(s.gateway))
+	default:
+		s.crash(s.gateway, how == 1)
+	}
+	s.gatewayAway = true
+	return func() {
+		if s.gatewayAway = false; s.Node(s.gateway) == nil {
+			require.NoError(s.t, s.restart(s.gateway))
+		}
+	}
+}
+
 func (s *standbySite) follow(req standby.FollowRequest) error {
 	req.Addrs, req.LagMax = []string{s.other.Load().addr(1)}, time.Hour
 	_, err := s.admin(1).Follow(s.ctx(), req, func(text string) { s.t.Log(text) })
@@ -122,7 +148,7 @@ func (s *standbySite) follow(req standby.FollowRequest) error {
 func (s *standbySite) await(cond func(standby.Status) bool) {
 	s.t.Helper()
 	for node, ctx := 1, s.ctx(); node <= s.Nodes(); node++ {
-		for c := s.admin(node); ; {
+		for c := s.admin(node); node != s.gateway || !s.gatewayAway || s.Node(node) != nil || s.starting.Load() > 0; {
 			status, err := c.Standby(ctx)
 			if err == nil && cond(status) && s.starting.Load() == 0 {
 				break
@@ -286,13 +312,19 @@ func (l *standbyLoad) check(s *standbySite, upTo hlc.Timestamp) {
 
 // TestStandby changes rows and definitions while nodes of both clusters crash, and while the clusters change their roles. Each read of
 // either cluster must be consistent. A planned switch must lose nothing. After a disaster, the new primary must equal the old one
-// at the moment that it names.
+// at the moment that it names. The seed also decides which clusters are encrypted, and which have a gateway node.
 func TestStandby(t *testing.T) {
 	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
 		var reads int64
 		Simulate(t, func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 0))
 			a, b := newStandbyPair(t, seed, 3, 1+2*int(seed%2))
+			for i, s := range []*standbySite{a, b} {
+				if (seed+uint64(i))%3 != 0 {
+					require.NoError(t, s.Add(s.ctx()))
+					s.gateway = s.Nodes()
+				}
+			}
 			a.run("defaultdb", "CREATE TABLE account (id int PRIMARY KEY, balance int)", "INSERT INTO account SELECT generate_series(0, 19), 0",
 				"CREATE TABLE wide AS SELECT 0 AS v, repeat(md5(g::text), 30) FROM generate_series(1, 1200) g",
 				"CREATE TABLE transfer (id serial PRIMARY KEY, token bigint UNIQUE, amount int)", "CREATE DATABASE origin")
@@ -314,6 +346,7 @@ func TestStandby(t *testing.T) {
 				pause()
 				require.NoError(t, victim.Repair(victim.ctx()))
 				b.catchUp()
+				resumeA, resumeB := a.maybeEndGateway(rng), b.maybeEndGateway(rng)
 				if kind < 2 {
 					a, b = switchRoles(rng, a, b, kind == 0)
 					stop()
@@ -321,6 +354,8 @@ func TestStandby(t *testing.T) {
 					surviveDisaster(rng, a, b, load, stop)
 					a, b = b, a
 				}
+				resumeA()
+				resumeB()
 				b.catchUp()
 				load.check(a, hlc.Max)
 				require.Equal(t, a.dump(0), b.dump(0))
@@ -497,5 +532,86 @@ func TestStandbyJobs(t *testing.T) {
 		require.True(t, runs(a))
 		switchRoles(rand.New(rand.NewPCG(1, 1)), a, b, false)
 		require.True(t, runs(b))
+	})
+}
+
+// TestStandbyLateCommit commits a transaction whose rows are all stored already, on a primary that knows that it was replaced.
+func TestStandbyLateCommit(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		a.run("defaultdb", "CREATE TABLE t (k int PRIMARY KEY)")
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		s, admin := connect(t, a.Cluster, 1), a.admin(1)
+		exec(t, s, "BEGIN; INSERT INTO t VALUES (0); SAVEPOINT s; INSERT INTO t SELECT generate_series(1, 100001); ROLLBACK TO s")
+		a.Net.Partition([]string{"n1"}, []string{"abroad1"})
+		b.Net.Partition([]string{"n1"}, []string{"abroad1"})
+		_, err := b.admin(1).Promote(b.ctx(), true)
+		require.NoError(t, err)
+		b.Heal()
+		for status, ctx := (standby.Status{}), a.ctx(); status.Role != standby.Fenced; status, err = admin.Standby(ctx) {
+			require.NoError(t, errors.Join(err, kv.Sleep(ctx, 10*time.Millisecond)))
+		}
+		_, err = s.Exec(t.Context(), "COMMIT")
+		require.Equal(t, "25006", SQLState(err), "%v", err)
+	})
+}
+
+// TestStandbyForeignPast shows that a cluster says nothing about the time in which it was a standby.
+func TestStandbyForeignPast(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		a.run("defaultdb", "CREATE TABLE t (k int)", "CREATE TABLE dropped AS SELECT 1", "CREATE DATABASE d")
+		b.catchUp()
+		a.run("defaultdb", "INSERT INTO dropped VALUES (2)", "DROP TABLE dropped", "DROP DATABASE d")
+		commit := func(s *standbySite) (question string) {
+			return "SELECT o FROM spanlite_txn_outcome('" + s.run("defaultdb", "INSERT INTO t VALUES (1) RETURNING spanlite_txn_id()")[0] + "') f (o)"
+		}
+		question := commit(a)
+		assert.Equal(t, []string{"forgotten"}, b.run("defaultdb", question))
+		switchRoles(rand.New(rand.NewPCG(1, 1)), a, b, false)
+		assert.Equal(t, []string{"forgotten", "committed"}, b.run("defaultdb", question, commit(b)))
+		rows, err := b.try(t.Context(), 1, "defaultdb", "UNDROP TABLE dropped", "TABLE dropped")
+		assert.Equal(t, "55000", SQLState(err), "it never had the last row: %v, %v", rows, err)
+		b.refuses("55000", "UNDROP DATABASE d")
+		b.run("defaultdb", "DROP TABLE t", "UNDROP TABLE t")
+	})
+}
+
+// TestStandbyReplacedRows replaces the rows of a table while a transaction of the standby reads it. The primary cannot wait for this reader.
+func TestStandbyReplacedRows(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		a.run("defaultdb", "CREATE TABLE t (k int); INSERT INTO t VALUES (1)")
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		s := connect(t, b.Cluster, 1)
+		for _, c := range []struct{ change, code string }{
+			{"DELETE FROM t; ALTER TABLE t ADD v int", ""}, {"TRUNCATE t", "40001"}, {"DROP TABLE t; CREATE TABLE t (k int)", "40001"},
+		} {
+			require.Equal(t, [][]string{{"1"}}, exec(t, s, "BEGIN; SELECT k FROM t"))
+			a.run("defaultdb", c.change+"; INSERT INTO t VALUES (1)")
+			b.catchUp()
+			a.run("defaultdb", "ALTER TABLE t ALTER k SET DEFAULT 0")
+			b.catchUp()
+			rows, err := s.Exec(t.Context(), "SELECT k FROM t")
+			assert.Equal(t, c.code, SQLState(err), "%s: %v", c.change, rows)
+			exec(t, s, "ROLLBACK")
+		}
+	})
+}
+
+// TestStandbySessionState switches while a session has a fencing token and a temporary table.
+func TestStandbySessionState(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		const token = "SELECT pg_advisory_lock(42); SELECT pg_advisory_lock_token(42)"
+		require.Equal(t, [][]string{{"1"}}, exec(t, connect(t, a.Cluster, 1), "CREATE TEMP TABLE own AS SELECT 1; "+token))
+		b.catchUp()
+		b.refuses("25006", token, "SELECT pg_advisory_lock(7), pg_advisory_lock_token(7)")
+		switchRoles(rand.New(rand.NewPCG(1, 1)), a, b, false)
+		assert.Equal(t, []string{"2"}, b.run("defaultdb", token))
+		exec(t, connect(t, b.Cluster, 1), "CREATE TEMP TABLE own AS SELECT 1")
+		b.verify()
 	})
 }

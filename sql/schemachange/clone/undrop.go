@@ -169,6 +169,9 @@ func undropDatabase(x *change.Txn, name, as, ownerName string) error {
 		return errSeveralOwners(x, name, as, list)
 	}
 	dropped, owner := list[0].dropped, list[0].owner()
+	if err := checkOwnDrop(x, name, dropped); err != nil {
+		return err
+	}
 	db := &catalog.Database{Header: catalog.Header{Name: as}}
 	if db.ID, err = x.NewID(); err != nil {
 		return err
@@ -267,11 +270,22 @@ func Undrop(x *change.Txn, stmt *ast.Undrop) error {
 	if err != nil {
 		return err
 	}
+	if err := checkOwnDrop(x, found.Name, found.Dropped); err != nil {
+		return err
+	}
 	err = copyForeign(x, ownOrigin{txn: catalog.PastTxn{Sender: x.Node.Config.DB, At: found.Dropped - 1}}, func(m *foreignCopy) error { return m.copyDropped(found, stmt.As) })
 	if _, late := errors.AsType[*kv.BeforeGCError](err); late {
 		return sqlstate.New(sqlstate.UndefinedTable, "garbage collection has removed table %q", found.Name).WithHint("RESTORE TABLE reads it from a backup.")
 	}
 	return err
+}
+
+// checkOwnDrop returns an error if the cluster may have been a standby at a drop. It then lacks the last writes before it.
+func checkOwnDrop(x *change.Txn, name string, dropped hlc.Timestamp) error {
+	if dropped > x.Node.Config.Source.Site().Since {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "%q was dropped before the cluster was promoted", name).WithHint("RESTORE reads it from a backup.")
 }
 
 // copyDropped copies a dropped table from the moment before the drop.
