@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -231,7 +232,8 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
 	defer b.state.NoteWrite()
-	if err := b.state.Node.DB.FinishPrepared(b.state.Ctx, rec, commit); err != nil {
+	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced
+	if err := b.state.Node.DB.FinishPrepared(ctx, rec, commit); err != nil {
 		if _, decided := errors.AsType[*kv.TxnAbortedError](err); decided {
 			return unknown // another session has decided the transaction in the opposite way
 		}

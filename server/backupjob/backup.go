@@ -275,6 +275,10 @@ func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64,
 			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
 				WithDetail("The cluster has been recovered from a lost quorum since.").WithHint("Take a full backup.")
 		}
+		if layer.After < b.Schema.Config.Source.Site().Since {
+			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
+				WithDetail("The cluster has been a standby since.").WithHint("Take a full backup.")
+		}
 	}
 	if layer.UpTo, err = b.LaterThanAll(ctx); err != nil {
 		return 0, err

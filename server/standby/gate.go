@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -34,7 +35,7 @@ func (g *gate) Send(ctx context.Context, b *kv.Batch) error {
 		switch {
 		case writable && (s.Partner == "" || g.n.cfg.Clock.Physical()-g.n.asked.Load() < askedAgeMax.Microseconds()):
 			return g.Sender.Send(ctx, b)
-		case ctx.Value(passKey{}) != nil, !slices.ContainsFunc(b.Ops, writesData):
+		case ctx.Value(passKey{}) != nil, ctx.Value(lease.WritesKey{}) != true && !slices.ContainsFunc(b.Ops, writesData):
 			return g.Sender.Send(ctx, b)
 		case !writable || g.n.closed.Load():
 			return sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot write, because this cluster is not the primary").

@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
 
 // The tests with two clusters are in spanlitetest/suite/testcluster.
@@ -58,6 +59,7 @@ func TestGate(t *testing.T) {
 		gate := n.Gate(&branch.Sender{Next: next, Find: func(uint32) *branch.Branch { return nil }})
 		require.NoError(t, gate.Send(ctx, &kv.Batch{Ops: harmless}), c.name)
 		require.NoError(t, gate.Send(passing(ctx), &kv.Batch{Ops: writes}), c.name)
+		require.Equal(t, c.open, gate.Send(context.WithValue(ctx, lease.WritesKey{}, true), &kv.Batch{Ops: harmless}) == nil, c.name)
 		for _, op := range writes {
 			next.batches = 0
 			err := gate.Send(ctx, &kv.Batch{Ops: []kv.Op{harmless[0], op}})

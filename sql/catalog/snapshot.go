@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"cmp"
+	"slices"
 	"sync/atomic"
 
 	"github.com/google/btree"
@@ -135,9 +136,16 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 	s.undated, s.replaced, s.undatedRevisions = nil, nil, nil
 }
 
-// DateReplaced makes Date also treat new and truncated tables as if they had a new ValidFrom. Older snapshots would find them empty.
+// DateReplaced makes Date also treat tables with other keys or partitions as if they had a new ValidFrom. Older snapshots would miss rows.
 // A standby needs this, because the changes of its primary do not wait for its readers.
 func (s *Snapshot) DateReplaced() { s.undated = append(s.undated, s.replaced...) }
+
+// hasSameKeys reports whether queries on two versions of a table read the same primary indexes.
+func hasSameKeys(a, b *Table) bool {
+	samePartition := func(p, q Partition) bool { return p.Table == q.Table && p.Detaching == q.Detaching }
+	return a.Primary.ID == b.Primary.ID && slices.Equal(a.InheritedBy, b.InheritedBy) &&
+		(!a.Partitioned() || !b.Partitioned() || slices.EqualFunc(a.Partitioning.Partitions, b.Partitioning.Partitions, samePartition))
+}
 
 // MemoryBytes returns the estimated memory of the descriptors, and of their indexes in s.
 func (s *Snapshot) MemoryBytes() int64 {
@@ -212,7 +220,7 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		} else if t.ValidFrom != 0 {
 			e.s.undated = append(e.s.undated, t)
 		}
-		if old, ok := old.(*Table); t.Persistence != 't' && (!ok || old.Primary.ID != t.Primary.ID) {
+		if old, ok := old.(*Table); t.Persistence != 't' && (!ok || !hasSameKeys(old, t)) {
 			e.s.replaced = append(e.s.replaced, t)
 		}
 	}

@@ -587,6 +587,8 @@ func TestStandbyReplacedRows(t *testing.T) {
 		s := connect(t, b.Cluster, 1)
 		for _, c := range []struct{ change, code string }{
 			{"DELETE FROM t; ALTER TABLE t ADD v int", ""}, {"TRUNCATE t", "40001"}, {"DROP TABLE t; CREATE TABLE t (k int)", "40001"},
+			{"DROP TABLE t; CREATE TABLE t (k int) PARTITION BY LIST (k); CREATE TABLE p PARTITION OF t FOR VALUES IN (1); CREATE TABLE q PARTITION OF t DEFAULT", "40001"},
+			{"DROP TABLE p", "40001"},
 		} {
 			require.Equal(t, [][]string{{"1"}}, exec(t, s, "BEGIN; SELECT k FROM t"))
 			a.run("defaultdb", c.change+"; INSERT INTO t VALUES (1)")
@@ -613,5 +615,19 @@ func TestStandbySessionState(t *testing.T) {
 		assert.Equal(t, []string{"2"}, b.run("defaultdb", token))
 		exec(t, connect(t, b.Cluster, 1), "CREATE TEMP TABLE own AS SELECT 1")
 		b.verify()
+	})
+}
+
+// TestStandbyEndsBackupChain tries to continue a backup over a time in which the cluster was a standby.
+func TestStandbyEndsBackupChain(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		folder, rng := t.TempDir(), rand.New(rand.NewPCG(1, 1))
+		a.run("defaultdb", "BACKUP INTO '"+folder+"'")
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		switchRoles(rng, a, b, false)
+		switchRoles(rng, b, a, false)
+		a.refuses("55000", "BACKUP INTO LATEST IN '"+folder+"'")
+		a.run("defaultdb", "BACKUP INTO '"+folder+"'", "BACKUP INTO LATEST IN '"+folder+"'")
 	})
 }

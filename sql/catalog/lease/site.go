@@ -50,3 +50,6 @@ func (s *Source) readAt(ctx context.Context, at hlc.Timestamp, fn func(context.C
 		return fn(ctx, t)
 	})
 }
+
+// WritesKey is a key for contexts. With the value true, their batches count as writes for a read-only site, even if they have no rows.
+type WritesKey struct{}
