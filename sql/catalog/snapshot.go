@@ -136,9 +136,13 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 	s.undated, s.replaced, s.undatedRevisions = nil, nil, nil
 }
 
-// DateReplaced makes Date also treat tables with other keys or partitions as if they had a new ValidFrom. Older snapshots would miss rows.
-// A standby needs this, because the changes of its primary do not wait for its readers.
-func (s *Snapshot) DateReplaced() { s.undated = append(s.undated, s.replaced...) }
+// DateReplaced makes the tables with other keys or partitions unreadable below now, where readers would miss rows. A standby calls it
+// before Date, because the changes of its primary do not wait for its readers.
+func (s *Snapshot) DateReplaced(now hlc.Timestamp) {
+	for _, t := range s.replaced {
+		t.rt.replacedBy = now
+	}
+}
 
 // hasSameKeys reports whether queries on two versions of a table read the same primary indexes.
 func hasSameKeys(a, b *Table) bool {
@@ -220,7 +224,9 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		} else if t.ValidFrom != 0 {
 			e.s.undated = append(e.s.undated, t)
 		}
-		if old, ok := old.(*Table); t.Persistence != 't' && (!ok || !hasSameKeys(old, t)) {
+		if old, ok := old.(*Table); ok && hasSameKeys(old, t) {
+			t.rt.replacedBy = old.rt.replacedBy
+		} else if t.Persistence != 't' {
 			e.s.replaced = append(e.s.replaced, t)
 		}
 	}

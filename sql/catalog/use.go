@@ -24,6 +24,8 @@ type tableRuntime struct {
 	users [useModes]atomic.Int64
 	// committedBy is a time at which the table's ValidFrom had committed, or zero. Snapshot.Date sets it.
 	committedBy hlc.Timestamp
+	// replacedBy is set by Snapshot.DateReplaced.
+	replacedBy hlc.Timestamp
 	// locks are the locks on the table. All versions share them.
 	locks *tableLocks
 	// previous is the version before this one, if transactions may still use it. A change waits only for the users with which its
@@ -116,10 +118,13 @@ func (t *Table) setPrevious(old *Table) {
 
 // ReadableFrom returns the earliest snapshot that has the complete data of the version.
 func (t *Table) ReadableFrom() hlc.Timestamp {
-	if t.rt == nil || t.whole != nil {
+	switch {
+	case t.rt == nil:
 		return t.ValidFrom
+	case t.whole != nil:
+		return max(t.ValidFrom, t.rt.replacedBy)
 	}
-	return max(t.ValidFrom, t.rt.committedBy)
+	return max(t.ValidFrom, t.rt.committedBy, t.rt.replacedBy)
 }
 
 // outdated reports whether a transaction that keeps its snapshot reads a version that has been replaced since.

@@ -310,7 +310,7 @@ func (s *Source) moveLocked(ctx context.Context, site *Site, known map[catalog.I
 	defer s.site.Store(site)
 	if site.At != 0 {
 		s.site.Store(site) // for adopt; Site waits for the lock
-		next.DateReplaced()
+		next.DateReplaced(site.At)
 	}
 	s.adopt(next, superseded)
 	return nil
