@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -168,7 +167,10 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 		DB: catalogDB, Node: c.identity.Node, Virtual: system.NewSchemas(g.clusterViews(d)...), Logger: p.log,
 		Alone: c.alone, Witnesses: &c.witnesses, Site: g.standby.Site(),
 		Acquired: func(ctx context.Context, src *lease.Source) error {
-			if err := cmp.Or(c.confirmMembership(ctx), g.standby.Look(ctx)); err != nil {
+			if err := c.confirmMembership(ctx); err != nil {
+				return err
+			}
+			if err := g.standby.Look(ctx); err != nil {
 				return err
 			}
 			return schemaLocks.Acquired(ctx, src)

@@ -13,7 +13,6 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
-	"github.com/spanlite/spanlite/server/roster"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/session"
@@ -130,7 +129,7 @@ func (g *gateway) newClientSession(ctx context.Context, args session.Args, clien
 
 // allowance implements rpc.ServiceConfig.Allowance. The roster knows each node that has a ticket.
 func (nw *network) allowance(node keys.NodeID) int64 {
-	if slices.ContainsFunc(nw.roster.Card().Members, func(m roster.Member) bool { return m.Node == node && m.Gateway }) {
+	if nw.roster.Member(node).Gateway {
 		return max(nw.proc.cfg.SQLMemoryBytes/8, allowanceMin)
 	}
 	return 0

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -85,7 +84,11 @@ type jobShare struct {
 // jobMemory returns a share of the memory for queries, within that of the session which runs the job. Without one, the job counts as the
 // only session of a role.
 func (p *process) jobMemory(ctx context.Context) change.Share {
-	pool := cmp.Or(session.MemoryOf(ctx), p.memory.RoleShare()).SessionShare()
+	parent := session.MemoryOf(ctx)
+	if parent == nil {
+		parent = p.memory.RoleShare()
+	}
+	pool := parent.SessionShare()
 	return jobShare{pool, pool.NewAccount()}
 }
 

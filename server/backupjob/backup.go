@@ -263,21 +263,22 @@ func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64,
 		if layer.After == 0 {
 			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "%s holds no full backup to continue", loc)
 		}
+		needsFull := func(reason string) error {
+			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
+				WithDetail("%s", reason).WithHint("Take a full backup.")
+		}
 		if final, err := loc.EndsChain(ctx, layers, layer.After); err != nil {
 			return 0, backupError(err)
 		} else if final {
-			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
-				WithDetail("It omits a prepared transaction that can commit at an earlier time.").WithHint("Take a full backup.")
+			return 0, needsFull("It omits a prepared transaction that can commit at an earlier time.")
 		}
 		if last, err := loc.At(ctx, layer.After); err != nil {
 			return 0, restoreError(err)
 		} else if last.Cluster != b.Cluster {
-			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
-				WithDetail("The cluster has been recovered from a lost quorum since.").WithHint("Take a full backup.")
+			return 0, needsFull("The cluster has been recovered from a lost quorum since.")
 		}
 		if layer.After < b.Schema.Config.Source.Site().Since {
-			return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "the last backup in %s cannot be continued", loc).
-				WithDetail("The cluster has been a standby since.").WithHint("Take a full backup.")
+			return 0, needsFull("The cluster has been a standby since.")
 		}
 	}
 	if layer.UpTo, err = b.LaterThanAll(ctx); err != nil {

@@ -121,7 +121,7 @@ type Config struct {
 	Recovered func(cluster string) bool
 	// Live reports whether another node seems to be alive.
 	Live func(keys.NodeID) bool
-	// Suspended, if set, reports whether no job may run, as in a standby cluster.
+	// Suspended reports whether no job may run, as in a standby cluster.
 	Suspended func() bool
 	// Protection returns the row that keeps the versions of a timestamp from garbage collection.
 	Protection func(name string, oldest hlc.Timestamp) (key keys.Key, value []byte)
@@ -212,7 +212,7 @@ func (r *Runner) poll(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if r.cfg.Suspended != nil && r.cfg.Suspended() {
+	if r.cfg.Suspended() {
 		for _, t := range r.tasks {
 			t.cancel()
 		}

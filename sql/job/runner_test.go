@@ -65,6 +65,7 @@ func (c *cluster) startWith(node keys.NodeID, clusterID string, start job.Start)
 	q := job.NewQueue(c.db, node, start)
 	r := job.NewRunner(job.Config{
 		Queue: q, Cluster: clusterID, Logger: slog.New(slog.DiscardHandler),
+		Suspended:  func() bool { return false },
 		Live:       func(n keys.NodeID) bool { return uint32(n) != c.dead.Load() },
 		Protection: func(name string, _ hlc.Timestamp) (keys.Key, []byte) { return keys.Key("p/" + name), []byte{1} },
 	})

@@ -25,7 +25,7 @@ type Config struct {
 	// The transactions of DB must implement locker.
 	DB    catalog.DB
 	Clock *hlc.Clock
-	// Suspended, if set, reports whether background work must not write, as in a standby cluster.
+	// Suspended reports whether background work must not write, as in a standby cluster.
 	Suspended func() bool
 	// Table returns the newest version of a table, or nil.
 	Table func(catalog.ID) *catalog.Table
@@ -126,7 +126,7 @@ func (s *Store) serve(ctx context.Context, q *queue, work func(context.Context, 
 		}
 		pause = workPause
 		due := q.take()
-		if s.cfg.Suspended != nil && s.cfg.Suspended() {
+		if s.cfg.Suspended() {
 			continue
 		}
 		for _, id := range slices.SortedFunc(maps.Keys(due), func(a, b indexID) int { return cmp.Compare(a.index, b.index) }) {
