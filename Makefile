@@ -29,7 +29,7 @@ TEST = GOGC=400 $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
 
-.PHONY: build help run version release test test-long test-processes test-others lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak sim mutations bench clients console generate clean
+.PHONY: build help run version release test test-long test-processes test-others lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak sim mutations bench evidence clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -112,6 +112,9 @@ mutations: overlay ## builds that lack one protection each: the checkers must no
 bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL 18 in turn, on the lines that match LINES (docs/benchmarks.md)
 	@$(GO) build -o bin/bench ./cmd/bench
 	@postgres=$$(./testdata/postgres.sh) && bin/bench -postgres "$$postgres" -spanlite '$(or $(SPANLITE),bin/spanlite)' -lines '$(value LINES)' $(BENCHFLAGS)
+
+evidence:         ## records the run of another target, such as RUN='soak MINUTES=60', and writes the tables of figures in the documents
+	@$(GO) run ./spanlitetest/suite/evidence $(value RUN)
 
 clients:          ## drivers, ORMs and tools of other languages against a node (those that are installed)
 	@if command -v npm >/dev/null; then for d in node prisma liquibase; do [ -d testdata/clients/$$d/node_modules ] || npm install --prefix testdata/clients/$$d --no-audit --no-fund; done; fi
