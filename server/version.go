@@ -10,7 +10,7 @@ import (
 )
 
 // release is the version of this source tree.
-const release = "1.0.0-rc.1"
+const release = "1.0.0-rc.2"
 
 // commit is set by the Makefile, for builds without version control information.
 var commit string

@@ -36,6 +36,24 @@ func TestDocuments(t *testing.T) {
 	}
 }
 
+// TestDocumentsStayShort limits the words of the guide and of the whole manual.
+func TestDocumentsStayShort(t *testing.T) {
+	repository := repositoryOnce()
+	for pattern, limit := range map[string]int{"docs/guide.md": 3_000, "docs/*.md": 64_000} {
+		names, err := fs.Glob(repository.files, pattern)
+		if err != nil || len(names) == 0 {
+			t.Fatalf("no documents in %s: %v", pattern, err)
+		}
+		words := 0
+		for _, name := range names {
+			words += len(strings.Fields(repository.read(name)))
+		}
+		if words >= limit {
+			t.Errorf("%s: %d words, want fewer than %d", pattern, words, limit)
+		}
+	}
+}
+
 // TestComments checks that all files named in comments exist.
 func TestComments(t *testing.T) {
 	repository := repositoryOnce()

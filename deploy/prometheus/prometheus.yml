@@ -1,4 +1,4 @@
-# A configuration of Prometheus for the three nodes of docs/cluster.md. docs/monitoring.md explains it.
+# A configuration of Prometheus for three nodes on this machine. docs/monitoring.md explains it.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
