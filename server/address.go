@@ -119,5 +119,5 @@ func (s *sockets) isSelf(addr string) bool {
 		return false
 	}
 	listen, ok := s.listen.Addr().(*net.TCPAddr)
-	return ok && listen.IP.IsLoopback() && isLoopback(host) && port == fmt.Sprint(listen.Port)
+	return ok && listen.IP.Equal(net.IPv4(127, 0, 0, 1)) && host == "localhost" && port == fmt.Sprint(listen.Port)
 }
