@@ -29,7 +29,7 @@ TEST = GOGC=400 $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
 
-.PHONY: build help run version release test test-long test-processes test-others lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak sim mutations bench evidence clients console generate clean
+.PHONY: build help run version release test test-long test-processes test-others lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sim mutations bench evidence clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -102,6 +102,9 @@ overlay:
 
 soak: overlay     ## all generators and checkers with fresh seeds for MINUTES; CHECKERS selects some, SEED repeats a finding
 	@$(GO) run ./spanlitetest/suite/soak/runner -minutes=$(MINUTES) -checkers='$(value CHECKERS)' -seed=$(or $(SEED),0) -seeded='$(SEEDED)'
+
+endurance:        ## a primary and its standby as real processes for MINUTES, under kills, schema changes and backups; fails on growth or loss
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestEndurance$$' ./spanlitetest/suite/crashtest -soak.size=$(MINUTES)
 
 sim: overlay      ## one simulated cluster, exactly as SEED has determined it; FLAGS=-log=file writes the logs of its nodes
 	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run '^$(SIM_TEST)$$' ./spanlitetest/suite/sim -soak.seed=$(or $(SEED),1) $(FLAGS)

@@ -35,6 +35,8 @@ type load struct {
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
 	workers []*worker
+	// options is appended to the URLs of the clients.
+	options string
 	// draining keeps the clients from beginning further statements.
 	draining atomic.Bool
 	// every is the mean time between two statements or transactions of one client. If it is 0, clients do not pause.
@@ -103,8 +105,8 @@ func startPacedLoad(c *cluster, inserters, bankers, rate int) *load {
 	return l
 }
 
-// resume starts the clients of a new or stopped load. They continue its history.
-func (l *load) resume(bankers int) {
+// resume starts the clients of a new or stopped load. They continue its history. The context ends when the load stops.
+func (l *load) resume(bankers int) context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	l.cancel = cancel
 	l.resetGap()
@@ -114,6 +116,7 @@ func (l *load) resume(bankers int) {
 	for i := range bankers {
 		l.wg.Go(func() { l.bank(ctx, i) })
 	}
+	return ctx
 }
 
 // stop stops the clients. The outcome of their last statements is ambiguous.
@@ -137,7 +140,7 @@ func (l *load) connect(ctx context.Context, i int) (*pgx.Conn, error) {
 	var err error
 	for k := range l.c.nodes {
 		var conn *pgx.Conn
-		if conn, err = pgx.Connect(ctx, l.c.nodes[(i+k)%len(l.c.nodes)].url()); err == nil {
+		if conn, err = pgx.Connect(ctx, l.c.nodes[(i+k)%len(l.c.nodes)].url()+l.options); err == nil {
 			return conn, nil
 		}
 	}
