@@ -27,6 +27,10 @@ const (
 	pollInterval = time.Second
 	// runsMax limits the concurrent runs of a scheduler, as in pg_cron. runsOfRoleMax keeps one role from taking them all.
 	runsMax, runsOfRoleMax = 32, 8
+	// runsReserved further runs are only for superusers, because a role with CREATEROLE can act as many roles.
+	runsReserved = 8
+	// pruneInterval is the interval at which a scheduler runs pruneStates.
+	pruneInterval = time.Hour
 	// startsOfRoleMax limits the runs that a role begins in one second. Their bookkeeping has neither its priority nor its limits.
 	startsOfRoleMax = 16
 	// delayMax is the delay up to which each time gets its own run. After a longer one, a single run stands for all missed times.
@@ -82,6 +86,8 @@ type scheduler struct {
 	second int64
 	// wasSuspended means that the last poll has found the launch of runs turned off.
 	wasSuspended bool
+	// pruned is the time of the last attempt at pruneStates.
+	pruned time.Time
 }
 
 // errGone means that the database no longer exists, or no longer has this scheduler.
@@ -94,7 +100,7 @@ func (w *Worker) Run(ctx context.Context, attempt *job.Run) error {
 	}
 	s := &scheduler{
 		Worker: w, job: attempt.Job, database: catalog.ID(binary.BigEndian.Uint32(attempt.Job.Payload)),
-		ended: make(chan *run, runsMax), running: map[string]*run{},
+		ended: make(chan *run, runsMax+runsReserved), running: map[string]*run{},
 	}
 	if err := s.serve(ctx, attempt); !errors.Is(err, errGone) {
 		return err
@@ -210,16 +216,34 @@ func (s *scheduler) suspended() bool {
 const sinceMicros = "(extract(epoch FROM since) * 1000000)::int8"
 
 // entriesQuery returns the active entries and the runs that have not ended. The entry that has waited longest comes first.
-const entriesQuery = `SELECT jobid::text, username, schedule, ` + sinceMicros + `::text, runid::text FROM (
+const entriesQuery = `SELECT jobid::text, username, schedule, ` + sinceMicros + `::text, runid::text, userid::text FROM (
 	SELECT s.*, schedule FROM cron.job JOIN cron.job_state s USING (jobid) WHERE active AND runid IS NULL
 	UNION ALL SELECT s.*, schedule FROM cron.job_state s LEFT JOIN cron.job USING (jobid) WHERE runid IS NOT NULL) e ORDER BY since`
 
+// pruneStates deletes the states that have neither an entry nor details. The condition on since spares an entry that returns meanwhile.
+const pruneStates = `DELETE FROM cron.job_state WHERE jobid IN (SELECT jobid FROM cron.job_state s WHERE runid IS NULL AND since < now() - interval '1 hour'
+	AND NOT EXISTS (SELECT FROM cron.job WHERE jobid = s.jobid) AND NOT EXISTS (SELECT FROM cron.job_run_details WHERE jobid = s.jobid) FOR UPDATE SKIP LOCKED); `
+
+// errCrowded appears in spanlite_jobs while runs wait for longer than delayMax.
+var errCrowded = sqlstate.New(sqlstate.ProgramLimitExceeded, "runs are late, because %d others have not ended; cron.job_run_details lists them", runsMax)
+
+// slots returns the number of concurrent runs up to which a role may begin one.
+func (s *scheduler) slots(role catalog.ID) int {
+	if r, ok := s.Catalog.Snapshot().ByID(role).(*catalog.Role); ok && r.Superuser {
+		return runsMax + runsReserved
+	}
+	return runsMax
+}
+
 // poll starts the runs that are due or were interrupted, and cancels those whose entries are gone.
-func (s *scheduler) poll(ctx context.Context) error {
+func (s *scheduler) poll(ctx context.Context) (failure error) {
 	var rows [][]string
 	suspended, query := s.suspended(), entriesQuery
 	if s.wasSuspended && !suspended { // the times during the suspension get no runs
 		query = "UPDATE cron.job_state SET since = clock_timestamp() WHERE jobid IN (SELECT jobid FROM cron.job_state FOR UPDATE SKIP LOCKED); " + query
+	}
+	if now := s.Clock.Date(); !suspended && now.Sub(s.pruned) >= pruneInterval {
+		query, s.pruned = pruneStates+query, now
 	}
 	if err := s.asRoot(ctx, func(session Session) (err error) { rows, err = session.Query(query); return err }); err != nil {
 		return err
@@ -239,14 +263,20 @@ func (s *scheduler) poll(ctx context.Context) error {
 			if schedule == "" {
 				present.cancel(errCanceled)
 			}
-		} else if !suspended && len(s.running) < runsMax && ofRole[r.user] < runsOfRoleMax && s.starts[r.user] < startsOfRoleMax &&
+		} else if !suspended && ofRole[r.user] < runsOfRoleMax && s.starts[r.user] < startsOfRoleMax &&
 			(r.id != 0 || r.isDue(schedule, now, cmp.Or(zone, time.UTC))) {
+			if len(s.running) >= s.slots(catalog.ID(number(row[5]))) {
+				if r.due.Equal(now) {
+					failure = errCrowded
+				}
+				continue
+			}
 			ofRole[r.user]++
 			s.starts[r.user]++
 			s.start(ctx, r)
 		}
 	}
-	return nil
+	return failure
 }
 
 func (s *scheduler) start(ctx context.Context, r *run) {

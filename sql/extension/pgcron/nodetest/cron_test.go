@@ -195,3 +195,24 @@ func TestOtherDatabase(t *testing.T) {
 	n.tick()
 	n.await(messages, `CREATE TABLE; ERROR:  the job belongs to an earlier database with the name "other"`)
 }
+
+func TestManyGreedyRoles(t *testing.T) {
+	n := start(t)
+	for _, role := range strings.Fields("a b c d e") {
+		n.want("eve", "CREATE USER "+role, "")
+		n.want(role, "SELECT count(cron.schedule('@every 99h', 'SELECT pg_sleep(1e6)')) FROM generate_series(1, 8)", "8")
+	}
+	n.schedule("root", note)
+	n.tick()
+	n.await("TABLE log; SELECT count(*) FROM cron.job_run_details; SELECT error ~ 'runs are late' FROM spanlite_jobs WHERE kind = 'cron'", "root; 33; t")
+}
+
+func TestStatesArePruned(t *testing.T) {
+	n := start(t)
+	n.want("ann", "SELECT count(cron.schedule('@every 99h', '')) FROM generate_series(1, 3)", "3")
+	n.tick()
+	n.await("SELECT count(end_time) FROM cron.job_run_details", "3")
+	n.want("ann", "DELETE FROM cron.job WHERE jobid < 3; DELETE FROM cron.job_run_details WHERE jobid > 1", "")
+	n.tick()
+	n.await("SELECT jobid FROM cron.job_state ORDER BY 1", "1; 3")
+}
