@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"strings"
+	"time"
 
 	"github.com/spanlite/spanlite/sql/quote"
 )
@@ -90,13 +91,28 @@ func (m *migration) execute(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), reconcileTimeout)
 	defer cancel()
-	for _, s := range []*session{follower, leader} {
-		if err := s.exec(ctx, "COMMIT"); err != nil {
-			return fmt.Errorf("one side may lack the change, which --check shows: %w", err)
-		}
+	// PostgreSQL permits no prepared transactions by default, so there are two commits.
+	if err = follower.exec(ctx, remember(factHalfDone, time.Now().Format(time.RFC3339)), "COMMIT"); err == nil {
+		err = leader.exec(ctx, "COMMIT")
+	}
+	if err != nil {
+		return fmt.Errorf("one side may lack the change, which --check shows: %w", err)
 	}
 	m.out.line("Both sides have run the statement.")
 	m.SkipChecksums = true
+	return follower.exec(ctx, forget(factHalfDone))
+}
+
+// explainHalfDone follows compareDefinitions. It says if an earlier execute may have changed only the follower.
+func (m *migration) explainHalfDone(ctx context.Context) error {
+	at, err := m.follower.fact(ctx, factHalfDone)
+	if err != nil || at == "" {
+		return err
+	}
+	if m.out.stoppers == 0 {
+		return m.follower.exec(ctx, forget(factHalfDone))
+	}
+	m.out.line("The --execute of %s was interrupted, and has probably changed only %s. Undo it there after BEGIN READ WRITE, and then repeat --execute.", at, m.follower.name)
 	return nil
 }
 

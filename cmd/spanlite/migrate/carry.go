@@ -63,6 +63,9 @@ func differing(a, b map[string]string) []string {
 // the value that the command last gave it.
 func (m *migration) readCarried(ctx context.Context) (err error) {
 	m.out.status("reading sequences and large objects")
+	if err := m.checkObjects(ctx); err != nil {
+		return err
+	}
 	m.carried = map[string]map[string]string{}
 	for _, c := range cargoes {
 		if m.carried[c.kind], err = c.fingerprints(m, ctx, m.follower.session); err != nil {
@@ -175,14 +178,43 @@ func (m *migration) tableChecksums(ctx context.Context, s *session) (map[string]
 }
 
 func (m *migration) copyTables(ctx context.Context, from *session, names []string, _ map[string]string) error {
-	for _, t := range m.unstreamed {
-		if has(names, t.name) {
-			if err := m.follower.replaceRows(ctx, t, from); err != nil {
-				return err
+	children, err := m.follower.cascading(ctx, names, unsuspended)
+	if err != nil {
+		return err
+	}
+	// A child comes after its parent, whose new rows it may need.
+	for _, last := range []bool{false, true} {
+		for _, t := range m.unstreamed {
+			if has(names, t.name) && has(children, t.name) == last {
+				if err := m.copyTable(ctx, from, t, nil); err != nil {
+					return err
+				}
 			}
 		}
 	}
 	return nil
+}
+
+// copyTable copies a table, and then those that the copy has changed through foreign keys which the role cannot suspend. path has the
+// tables that have led to this one.
+func (m *migration) copyTable(ctx context.Context, from *session, t table, path []string) error {
+	names, err := m.follower.cascading(ctx, []string{t.name}, unsuspended)
+	if err != nil {
+		return err
+	}
+	var children []table
+	for _, name := range names {
+		i := slices.IndexFunc(m.unstreamed, func(t table) bool { return t.name == name })
+		if i < 0 || slices.Contains(path, name) {
+			return errCascades(name)
+		}
+		children = append(children, m.unstreamed[i])
+	}
+	err = m.follower.replaceRows(ctx, t, from)
+	for i := 0; i < len(children) && err == nil; i++ {
+		err = m.copyTable(ctx, from, children[i], append(path, t.name))
+	}
+	return err
 }
 
 // objectPieceBytes is the size of the pieces in which large objects are read.
@@ -213,7 +245,7 @@ func (m *migration) objectChecksums(ctx context.Context, s *session) (map[string
 // checksum, so the next run copies it again.
 func (m *migration) copyObjects(ctx context.Context, from *session, names []string, wanted map[string]string) error {
 	const batchBytesMax, batchStatementsMax = 8 << 20, 500
-	var batch []string
+	batch := []string{forget(factObjects)}
 	size := 0
 	add := func(statement string) (err error) {
 		if batch, size = append(batch, statement), size+len(statement); size > batchBytesMax || len(batch) > batchStatementsMax {
@@ -245,7 +277,7 @@ func (m *migration) copyObjects(ctx context.Context, from *session, names []stri
 			more = len(piece) == 2*objectPieceBytes
 		}
 	}
-	return m.follower.exec(ctx, batch...)
+	return m.follower.exec(ctx, append(batch, remember(factObjects, objectsDigest(wanted)))...)
 }
 
 // refreshViews refreshes the materialized views that have rows on the leader.

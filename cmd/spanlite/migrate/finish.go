@@ -28,6 +28,12 @@ func (m *migration) finish(ctx context.Context) error {
 		}
 		sides = sides[1:] // the target has been dropped, or an interrupted run has cleaned it
 	}
+	if leader == m.target.name {
+		m.follower = m.source
+		if err := m.checkObjects(ctx); err != nil {
+			return err
+		}
+	}
 	for _, s := range sides {
 		if s.name == leader { // a switch may have been interrupted
 			if err := s.setFence(ctx, open); err != nil {

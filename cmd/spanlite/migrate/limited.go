@@ -2,6 +2,8 @@ package migrate
 
 import (
 	"context"
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -52,12 +54,14 @@ const (
 	endable = "(pg_has_role(r.oid, 'USAGE') OR NOT r.rolsuper AND pg_has_role('pg_signal_backend', 'USAGE') AND pg_has_role('pg_read_all_stats', 'USAGE'))"
 	// connected is the condition for the roles r with sessions in the database.
 	connected = "r.oid IN (SELECT usesysid FROM pg_stat_activity WHERE datname = current_database())"
+	// mayNotReplicateQuery returns the role if it lacks the right to replicate.
+	mayNotReplicateQuery = "SELECT rolname FROM pg_roles WHERE rolname = session_user AND NOT rolsuper AND NOT rolreplication " +
+		"AND pg_has_role(to_regrole('rds_replication'), 'USAGE') IS NOT TRUE"
 )
 
 // limitedChecks are the further sourceChecks for a limited role.
 var limitedChecks = []sourceCheck{
-	{obstacle, "The role %s may not replicate. Run ALTER ROLE ... REPLICATION, or on RDS, GRANT rds_replication TO it.",
-		"SELECT rolname FROM pg_roles WHERE rolname = session_user AND NOT rolreplication AND pg_has_role(to_regrole('rds_replication'), 'USAGE') IS NOT TRUE"},
+	{obstacle, "The role %s may not replicate. Run ALTER ROLE ... REPLICATION, or on RDS, GRANT rds_replication TO it.", mayNotReplicateQuery},
 	{obstacle, "The database, or tables or large objects in it, belong to %[1]s. Run GRANT %[1]s TO CURRENT_USER.",
 		`SELECT r.oid::regrole FROM pg_roles r WHERE NOT pg_has_role(r.oid, 'USAGE') AND r.rolname <> 'pg_database_owner'
 		AND (r.oid IN (SELECT datdba FROM pg_database WHERE datname = current_database() UNION SELECT lomowner FROM pg_largeobject_metadata)
@@ -71,7 +75,8 @@ var limitedChecks = []sourceCheck{
 		"SELECT r.oid::regrole FROM pg_roles r WHERE rolcanlogin AND rolname <> session_user AND NOT " + ofProvider},
 	{note, "The provider's roles are copied without their attributes and settings, so that privileges can name them: %s. You can drop them after --finish.",
 		"SELECT r.oid::regrole FROM pg_roles r WHERE rolname NOT IN ('root', 'postgres') AND " + ofProvider},
-	{note, "The switch cannot end the sessions of %s. Their writes fail until they connect again, so restart these clients after the switch.",
+	{note, "The switch cannot end the sessions of %s. Their writes to tables fail until they connect again, so restart these clients after the switch. " +
+		"Stop them before it if they write large objects.",
 		"SELECT r.oid::regrole FROM pg_roles r WHERE " + connected + " AND NOT (" + endable + " OR " + joinable + " OR " + ofProvider + ")"},
 	{note, "The role %s lacks pg_create_subscription. " + relayAdvice, "SELECT session_user WHERE NOT pg_has_role('pg_create_subscription', 'USAGE')"},
 }
@@ -193,6 +198,53 @@ func (s *session) suspendForeignKeys(ctx context.Context, tables []string) error
 		statements = append(statements, remember(factSuspended+key, add), "ALTER TABLE "+table+" DROP"+constraint)
 	}
 	return s.exec(ctx, statements...)
+}
+
+// unsuspended is the condition for the keys between two tables that suspendForeignKeys leaves.
+const unsuspended = "conrelid <> confrelid AND NOT " + owned
+
+// cascading returns the tables c that meet a condition, and whose foreign keys change them when rows of some tables are deleted.
+func (s *session) cascading(ctx context.Context, tables []string, condition string) ([]string, error) {
+	if !s.limited || len(tables) == 0 {
+		return nil, nil
+	}
+	return s.names(ctx, `SELECT DISTINCT n.nspname, c.relname FROM pg_constraint JOIN pg_class c ON c.oid = conrelid JOIN pg_namespace n ON n.oid = c.relnamespace
+		WHERE confdeltype IN ('c', 'n', 'd') AND confrelid = ANY (`+regclasses(tables)+") AND "+condition)
+}
+
+func errCascades(tables ...string) error {
+	return fmt.Errorf("the foreign keys of %s would change rows on PostgreSQL by ON DELETE; drop them, or get the rights of their owners", some(tables))
+}
+
+// objectsDigest sums up the result of objectChecksums.
+func objectsDigest(sums map[string]string) string {
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, sums)))
+}
+
+// checkObjects reports writes to the large objects of PostgreSQL while it follows. They have no triggers, so a session that the switch
+// could not end passes the fence. It returns ErrDiffers unless the user accepts their loss.
+func (m *migration) checkObjects(ctx context.Context) error {
+	if !m.source.limited || m.follower != m.source {
+		return nil
+	}
+	known, err := m.source.fact(ctx, factObjects)
+	if err != nil || known == "" {
+		return err
+	}
+	sums, err := m.objectChecksums(ctx, m.source.session)
+	if err != nil || objectsDigest(sums) == known {
+		return err
+	}
+	const text = "A session has changed large objects on PostgreSQL since the switch. Stop its client, and repeat its writes on Spanlite."
+	if m.action == Finish { // it overwrites nothing
+		m.report(note, text)
+		return nil
+	}
+	m.report(difference, text+" A run with --accept then discards them on PostgreSQL.")
+	if m.Accept {
+		return nil
+	}
+	return ErrDiffers
 }
 
 // restoreForeignKeys undoes suspendForeignKeys on the source, and validateForeignKeys then checks the rows.

@@ -170,6 +170,9 @@ func (m *migration) load(ctx context.Context, source *dump) error {
 	refusal, err := m.try(ctx, "CREATE SUBSCRIPTION "+own+" CONNECTION "+quote.Literal(m.sourceConnection())+" PUBLICATION "+own+
 		" WITH (create_slot = false, enabled = false, copy_data = false, slot_name = NONE)", "DROP SUBSCRIPTION "+own)
 	if refusal != "" {
+		if role, err := m.source.value(ctx, mayNotReplicateQuery); err != nil || role != "" { // checkSource has reported the cause
+			return err
+		}
 		m.report(obstacle, "Spanlite cannot subscribe to PostgreSQL: %s. Admit the nodes in pg_hba.conf, or give them another URL with --source-from-target.", refusal)
 	}
 	return err

@@ -270,6 +270,9 @@ func (m *migration) compare(ctx context.Context, steps ...step) (err error) {
 		return err
 	}
 	alike, err := m.compareDefinitions(ctx)
+	if err == nil {
+		err = m.explainHalfDone(ctx)
+	}
 	if err == nil && alike {
 		err = inTurn(ctx, append([]step{m.chooseHash}, steps...)...)
 	}

@@ -62,11 +62,15 @@ func (m *migration) relay(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 	}
-	err = m.source.writeAsReplica(ctx, r.names, func() (err error) {
+	err = m.source.writeAsReplica(ctx, r.names, func() error {
 		for statements := range slices.Chunk(r.statements, 200) {
-			if err == nil {
-				err = m.source.exec(ctx, statements...)
+			if err := m.source.exec(ctx, statements...); err != nil {
+				return err
 			}
+		}
+		harmed, err := m.source.cascading(ctx, r.names, "true") // only now do the locks keep new foreign keys away
+		if harmed != nil {
+			return errCascades(harmed...)
 		}
 		return err
 	})

@@ -253,6 +253,8 @@ const (
 	factRelayed    = "relayed"      // source: the position up to which the command has applied the stream back, if no subscription does
 	factSuspended  = "suspended "   // source: the statement that adds a foreign key again
 	factUnchecked  = "unchecked "   // source: the statement that validates it
+	factObjects    = "objects"      // follower: the digest of the large objects that the command has left there
+	factHalfDone   = "half done"    // follower: the time of a change of its schema that the leader may lack
 	factIdentity   = "identity "    // both sides: the replica identity that a table had
 	factSequence   = "sequence "    // follower: the value that the command has given to a sequence
 )

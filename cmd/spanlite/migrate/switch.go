@@ -28,7 +28,7 @@ func (m *migration) switchOver(ctx context.Context) error {
 	urgent, cancel := context.WithTimeout(context.WithoutCancel(ctx), reconcileTimeout)
 	defer cancel()
 	if err == nil {
-		if err = m.source.exec(urgent, remember(factLeader, to.name)); err == nil {
+		if err = m.source.exec(urgent, remember(factLeader, to.name), remember(factObjects, objectsDigest(m.carried["large object"]))); err == nil {
 			m.leader, m.follower = to, from
 		} else if unknown := inTurn(urgent, m.awaitLeader, m.readLeader); unknown != nil {
 			return fmt.Errorf("both sides are read-only until this command runs again: %w", errors.Join(err, unknown))

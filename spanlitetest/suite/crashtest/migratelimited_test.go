@@ -123,3 +123,52 @@ func migrateWithoutSuperuser(t *testing.T, subscribes bool) {
 			SELECT slot_name FROM pg_replication_slots UNION ALL SELECT subname FROM pg_subscription UNION ALL SELECT evtname FROM pg_event_trigger`))
 	}
 }
+
+// TestMigrateBeyondRights changes PostgreSQL in ways that a limited role cannot prevent. No row may get lost unnoticed.
+func TestMigrateBeyondRights(t *testing.T) {
+	o, c := startOrigin(t), newCluster(t, 1)
+	provider := strings.Replace(o.url, "/postgres?", "/shop?", 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: strings.Replace(provider, "root:", "admin:", 1), target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	do := func(url, statements string) {
+		t.Helper()
+		require.Empty(t, answer(url, "BEGIN READ WRITE; "+statements+"; COMMIT"))
+	}
+	require.Empty(t, answer(o.url, "CREATE USER admin CREATEROLE;\nCREATE DATABASE shop OWNER admin"))
+	do(m.source, "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 1)")
+	do(provider, "CREATE EXTENSION citext; CREATE TABLE foreign_rows AS SELECT 1 k")
+	require.NotContains(t, m.run("--check", 3, "admin may not replicate"), "Admit the nodes")
+	do(provider, "ALTER ROLE admin REPLICATION")
+	m.run("--accept", 0)
+
+	// The leader fails to commit a change of the schema.
+	do(provider, `CREATE FUNCTION fail() RETURNS event_trigger LANGUAGE plpgsql
+		AS $$BEGIN EXECUTE 'DECLARE c CURSOR WITH HOLD FOR SELECT 1 / (0 * random())'; END$$;
+		CREATE EVENT TRIGGER fail ON ddl_command_end WHEN TAG IN ('ALTER TABLE') EXECUTE FUNCTION fail()`)
+	const rename = "--execute=ALTER TABLE t RENAME v TO w"
+	m.run(rename, 1, "one side may lack the change")
+	do(provider, "DROP EVENT TRIGGER fail; DROP FUNCTION fail")
+	m.run("--check", 3, "has probably changed only Spanlite")
+	do(m.target, "ALTER TABLE t RENAME w TO v")
+	m.run(rename, 0)
+
+	for _, url := range []string{provider, m.target} {
+		do(url, `CREATE TABLE parent (k int PRIMARY KEY); CREATE TABLE child (k int REFERENCES parent ON DELETE CASCADE); INSERT INTO parent VALUES (1);
+			INSERT INTO child VALUES (1); GRANT ALL ON parent, child TO admin`)
+	}
+	do(provider, "ALTER EXTENSION citext ADD TABLE parent; ALTER EXTENSION citext ADD TABLE child")
+	m.run("--accept --switch --max-pause=1m", 0)
+	require.Equal(t, "7\n", answer(m.source, "BEGIN READ WRITE; SELECT lo_from_bytea(7, 'late'); COMMIT"))
+	for _, action := range []string{"", "--return"} {
+		m.run(action, 3, "has changed large objects on PostgreSQL")
+	}
+	m.run("--accept", 0)
+
+	do(provider, "ALTER TABLE foreign_rows ADD CONSTRAINT late FOREIGN KEY (k) REFERENCES t ON DELETE CASCADE")
+	do(m.target, "UPDATE t SET w = 2; INSERT INTO parent VALUES (2); INSERT INTO child VALUES (2)")
+	m.run("", 1, "the foreign keys of public.foreign_rows")
+	do(provider, "ALTER TABLE foreign_rows DROP CONSTRAINT late")
+	m.run("", 0)
+	require.Equal(t, "1\n1\n2\n1|2\n", answer(provider, "TABLE foreign_rows; TABLE child ORDER BY 1; TABLE t"))
+	do(m.source, "DO $$BEGIN PERFORM lo_create(8); END$$")
+	m.run("--finish", 0, "has changed large objects on PostgreSQL")
+}
