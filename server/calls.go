@@ -111,9 +111,9 @@ func noRequest[Reply any](f func(context.Context) (Reply, error)) func(context.C
 }
 
 // errStarting implements rpc.ServiceConfig.Starting.
-func (u *upper) errStarting() error {
-	if u.gateway.Load() == nil {
-		return peer.ErrStarting
+func (p *process) errStarting() error {
+	if p.upper.gateway.Load() == nil {
+		return p.notReady()
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/console/backend"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -141,9 +142,9 @@ func (cl *clients) serveHealth(w http.ResponseWriter, r *http.Request) {
 // notReady returns the error for clients that connect before the node is ready.
 func (p *process) notReady() error {
 	if what := p.starting(); what != "" {
-		return fmt.Errorf("node is starting. %s", what)
+		return fmt.Errorf("%w. %s", peer.ErrStarting, what)
 	}
-	return errors.New("node is starting")
+	return peer.ErrStarting
 }
 
 // health returns nil if the node can serve clients, and otherwise the reason why not.

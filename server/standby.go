@@ -21,7 +21,8 @@ func (g *gateway) openStandby(ctx context.Context, wire *pgwire.Server) (*standb
 		Cluster: c.identity.Cluster, Clock: c.clock, Sender: c.dist, Peers: c.peers, Service: c.net.service, Dialer: c.net.stranger,
 		Format: c.disk.engine.Format, Live: c.seemsLive, CutOff: c.cutOff, Users: g.catalogUsers, CopyKeys: g.copySecretKeys,
 		Disconnect: wire.Disconnect, Restart: func() { p.end(ErrRestart) }, Log: p.log, Gateway: p.cfg.Gateway,
-		Audit: func(action string, subject any) { auditAction(g.audit, action, subject) },
+		Encrypted: p.folder.encrypted != nil,
+		Audit:     func(action string, subject any) { auditAction(g.audit, action, subject) },
 	})
 }
 
@@ -60,14 +61,17 @@ func (c *AdminClient) Standby(ctx context.Context) (standby.Status, error) {
 	return adminCall[standby.Status](ctx, c, standby.CallStatus, none{})
 }
 
-// Follow makes the cluster a standby, and waits until it serves reads. Its nodes restart before (ErrRestart). failed receives the
-// errors that the cluster retries. The work continues if ctx ends.
-func (c *AdminClient) Follow(ctx context.Context, req standby.FollowRequest, failed func(string)) (standby.Status, error) {
+// Follow makes the cluster a standby, and waits until it serves reads. Its nodes restart before (ErrRestart). warn receives warnings,
+// and the errors that the cluster retries. The work continues if ctx ends.
+func (c *AdminClient) Follow(ctx context.Context, req standby.FollowRequest, warn func(string)) (standby.Status, error) {
 	s, err := adminCall[standby.Status](ctx, c, standby.CallFollow, req)
+	if s.Exposed {
+		warn(standby.ExposedWarning)
+	}
 	for last := ""; err == nil && s.Role == standby.Copying; {
 		if s, err = c.nextStandby(ctx); s.Error != "" && s.Error != last {
 			last = s.Error
-			failed(last)
+			warn(last)
 		}
 	}
 	return s, err

@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/server"
 )
 
@@ -233,6 +236,10 @@ Nothing is changed if the live nodes do not have a quorum of all ranges without 
 			source, err := key.source()
 			if err != nil {
 				return usageError{err}
+			}
+			if _, err := os.Stat(filepath.Join(store, encryption.RingFile)); err == nil && source == nil {
+				warn("the store is encrypted, and without its key the command cannot check which node it belongs to; " +
+					"start the node with a key again, or its new store is not encrypted")
 			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				aside, err := c.Rebuild(ctx, node, store, source)

@@ -137,7 +137,7 @@ func (p *process) serve(ctx context.Context) error {
 	cfg := p.cfg
 	p.cfg.LastCrash = nil // a crash counts once
 	p.mu.Unlock()
-	tellSystemd("", "starting; a node of a cluster waits for most other nodes, or for 'spanlite init'")
+	tellSystemd("", "starting; a node of a cluster waits for most other nodes")
 	node, err := server.Start(ctx, cfg)
 	if err != nil {
 		if ctx.Err() != nil {

@@ -19,7 +19,7 @@ const Timeout = time.Second
 type None = struct{}
 
 // ErrStarting is the error of a call that needs a layer which the node has not opened yet.
-var ErrStarting = errors.New("node is starting: it waits for its cluster, or for 'spanlite init' to make a new one")
+var ErrStarting = errors.New("node is starting")
 
 // Transport delivers a call to a node, which To identifies.
 type Transport[To any] = func(ctx context.Context, to To, name string, payload []byte) ([]byte, error)

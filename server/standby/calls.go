@@ -52,7 +52,7 @@ func (n *Node) registerCalls() {
 	command(n, CallForget, n.forget)
 	handle(n, CallStatus, func(context.Context, peer.None) (Status, error) { return n.Status(), nil })
 	handle(n, callLook, func(ctx context.Context, none peer.None) (peer.None, error) {
-		return none, cmp.Or(n.Look(ctx), n.adopt(ctx))
+		return none, n.refresh(ctx)
 	})
 	handle(n, callAttach, n.handleAttach)
 	handle(n, callAdvance, n.handleAdvance)
@@ -68,11 +68,13 @@ type Status struct {
 	Other Role `json:"other,omitempty"`
 	// Lag is the age of Moment. It is zero without a partner, and on a fenced cluster.
 	Lag time.Duration `json:"lag"`
+	// Exposed says that the node stores the rows of an encrypted primary as plain text.
+	Exposed bool `json:"exposed,omitempty"`
 }
 
 // Status reads only the memory of the node.
 func (n *Node) Status() Status {
-	s, site := Status{State: *n.state.Load()}, n.catalog.Site()
+	s, site := Status{State: *n.state.Load(), Exposed: n.exposed.Load()}, n.catalog.Site()
 	switch {
 	case s.Copies != n.copies:
 		s.Role = Copying
@@ -111,7 +113,10 @@ func (n *Node) follow(ctx context.Context, req FollowRequest) error {
 		return errors.New("--max-lag must be at least a minute")
 	}
 	c, _, err := n.link.find(ctx, req.Addrs)
-	if err := cmp.Or(err, n.Look(ctx)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := n.Look(ctx); err != nil {
 		return err
 	}
 	own := n.card()
@@ -120,10 +125,11 @@ func (n *Node) follow(ctx context.Context, req FollowRequest) error {
 	if err != nil {
 		return err
 	}
-	_, addr, err := n.link.find(ctx, c.Nodes)
+	withData, addr, err := n.link.find(ctx, c.Nodes)
 	if err != nil {
 		return fmt.Errorf("the primary must be reachable at its advertised addresses: %w", err)
 	}
+	n.checkEncryption(withData)
 	own.Moment, own.LagMax = moment, req.LagMax
 	if moment, err = peer.Call[hlc.Timestamp](ctx, n.link.send, addr, callAttach, own); err != nil {
 		return err
@@ -174,7 +180,10 @@ func (n *Node) planFollow(ctx context.Context, s *State, c *Card, req FollowRequ
 	case !req.Copy:
 		work.Base, moment = c.Origin.Moment, c.Origin.At
 	}
-	return work, moment, cmp.Or(err, n.checkFormat(c), n.checkPrepared(ctx))
+	if err := cmp.Or(err, n.checkFormat(c)); err != nil {
+		return nil, 0, err
+	}
+	return work, moment, n.checkPrepared(ctx)
 }
 
 func (n *Node) checkEmpty(ctx context.Context, at hlc.Timestamp) error {
@@ -182,7 +191,10 @@ func (n *Node) checkEmpty(ctx context.Context, at hlc.Timestamp) error {
 	found := func(backup.Record) error {
 		return errors.New("only an empty cluster can become a standby, but the one at --host has tables, roles or other objects")
 	}
-	return cmp.Or(n.backups.ExportRows(ctx, n.cfg.Sender, objects, at, found), n.backups.ExportRows(ctx, n.cfg.Sender, userTables, at, found))
+	if err := n.backups.ExportRows(ctx, n.cfg.Sender, objects, at, found); err != nil {
+		return err
+	}
+	return n.backups.ExportRows(ctx, n.cfg.Sender, userTables, at, found)
 }
 
 func (n *Node) checkFormat(primary *Card) error {
@@ -232,10 +244,13 @@ func (n *Node) forget(ctx context.Context, _ peer.None) error {
 		if !n.writable(s) {
 			return errors.New("only a primary can forget its standby")
 		}
-		s.Partner, s.Addrs, s.Moment = "", nil, 0
+		s.dropPartner()
 		return nil
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	return n.announce(ctx)
 }
 
 func (n *Node) handleAttach(ctx context.Context, c Card) (hlc.Timestamp, error) {
@@ -303,7 +318,10 @@ func (n *Node) handleFence(ctx context.Context, c Card) (hlc.Timestamp, error) {
 		return 0, err
 	}
 	n.logRole(Fenced)
-	if err := cmp.Or(n.announce(ctx), n.checkPrepared(ctx)); err != nil {
+	if err := n.announce(ctx); err != nil {
+		return 0, err
+	}
+	if err := n.checkPrepared(ctx); err != nil {
 		return 0, err
 	}
 	return n.backups.LaterThanAll(ctx)

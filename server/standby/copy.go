@@ -194,7 +194,10 @@ func (w *writer) copyBranches(ctx context.Context, from kv.Sender, at hlc.Timest
 		if def == nil {
 			return nil
 		}
-		if err := cmp.Or(w.copyBranch(ctx, from, def, at), w.flush(ctx)); err != nil {
+		if err := w.copyBranch(ctx, from, def, at); err != nil {
+			return err
+		}
+		if err := w.flush(ctx); err != nil {
 			return err
 		}
 		return w.set(ctx, r.Key, r.Value)
@@ -286,7 +289,9 @@ func (o *owner) rewind(ctx context.Context, base hlc.Timestamp) error {
 	return o.write(ctx, 0, func(ctx context.Context, w *writer) error {
 		deleted, branched, err := w.undoVersions(ctx, base, now.At)
 		for i := 0; i < len(deleted) && err == nil; i++ {
-			err = cmp.Or(o.n.backups.ExportRows(ctx, now.Sender, deleted[i], base, w.adder(ctx)), w.flush(ctx))
+			if err = o.n.backups.ExportRows(ctx, now.Sender, deleted[i], base, w.adder(ctx)); err == nil {
+				err = w.flush(ctx)
+			}
 		}
 		for i := 0; i < len(branched) && err == nil; i++ { // a later branch can have filled its keys below base
 			err = w.deleteSpan(ctx, branched[i])
@@ -321,5 +326,8 @@ func (w *writer) undoVersions(ctx context.Context, base, now hlc.Timestamp) (del
 		}
 		return nil
 	})
-	return deleted, branched, cmp.Or(err, w.flush(ctx))
+	if err != nil {
+		return nil, nil, err
+	}
+	return deleted, branched, w.flush(ctx)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -28,10 +29,12 @@ type Card struct {
 	Format  clusterversion.Version `json:"format"`
 	// CutOff says that the node lacks a quorum, so the State may be old.
 	CutOff bool `json:"cut_off,omitempty"`
+	// Encrypted says that the node encrypts its store.
+	Encrypted bool `json:"encrypted,omitempty"`
 }
 
 func (n *Node) card() *Card {
-	c := &Card{State: *n.state.Load(), Cluster: n.cfg.Cluster, Format: n.cfg.Format(), CutOff: n.cfg.CutOff()}
+	c := &Card{State: *n.state.Load(), Cluster: n.cfg.Cluster, Format: n.cfg.Format(), CutOff: n.cfg.CutOff(), Encrypted: n.cfg.Encrypted}
 	for _, s := range n.cfg.Peers.Registry.DataNodes() {
 		if s.State != liveness.Decommissioned {
 			c.Nodes = append(c.Nodes, s.Addr)
@@ -109,7 +112,21 @@ func (l *link) close() {
 
 // find asks all addresses at once. It returns the first answer of a node with a quorum, or else any answer.
 func (l *link) find(ctx context.Context, addrs []string) (found *Card, at string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	return l.findWithin(ctx, addrs, askTimeout)
+}
+
+// findPatiently is like find, but waits up to returnTimeout unless all nodes refuse at once. It returns nil if none answers.
+func (l *link) findPatiently(ctx context.Context, addrs []string) *Card {
+	for end := time.Now().Add(returnTimeout); ; { // an attempt to connect has a shorter limit of its own
+		began := time.Now()
+		if c, _, _ := l.findWithin(ctx, addrs, time.Until(end)); c != nil || time.Since(began) < askTimeout {
+			return c
+		}
+	}
+}
+
+func (l *link) findWithin(ctx context.Context, addrs []string, timeout time.Duration) (found *Card, at string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
@@ -128,6 +145,10 @@ func (l *link) find(ctx context.Context, addrs []string) (found *Card, at string
 		})
 	}
 	if wg.Wait(); found == nil {
+		if e, ok := errors.AsType[*rpc.CallError](err); ok && ctx.Err() == nil {
+			err = fmt.Errorf("%s must be the --listen-addr of a running node with a trusted certificate, and not its --sql-addr (%s)",
+				e.Target, strings.TrimPrefix(e.Cause.Error(), "rpc error: code = Unavailable desc = "))
+		}
 		return nil, "", fmt.Errorf("no node of the other cluster answers: %w", cmp.Or(err, errors.New("no address")))
 	}
 	return found, at, nil

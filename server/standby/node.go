@@ -1,7 +1,6 @@
 package standby
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +33,8 @@ const (
 	// Each node of a primary asks the other cluster for its role, with pauses of askPause. An attempt takes at most askTimeout.
 	// Writes wait if the last one began more than askedAgeMax ago, which only happens if the process has stood still.
 	askPause, askTimeout, askedAgeMax = 500 * time.Millisecond, 1500 * time.Millisecond, 5 * time.Second
+	// returnTimeout is how long a node that was dead or stood still waits for a slow partner, before it accepts writes.
+	returnTimeout = 10 * time.Second
 	// commitGrace lets most commits that have passed the gate reach their clients before these are disconnected.
 	commitGrace = 200 * time.Millisecond
 	retryPause  = 20 * time.Millisecond
@@ -45,6 +46,8 @@ type Config struct {
 	Clock   *hlc.Clock
 	// Gateway keeps the node from becoming the owner.
 	Gateway bool
+	// Encrypted says that the node encrypts its store.
+	Encrypted bool
 	// Sender reaches the ranges without the gate.
 	Sender kv.Sender
 	Peers  *peer.Set
@@ -86,6 +89,8 @@ type Node struct {
 	// asked is the start of the last finished attempt to ask the partner, in µs. heard is the last answer.
 	asked atomic.Int64
 	heard atomic.Pointer[Card]
+	// exposed says that this node stores the rows of an encrypted primary as plain text.
+	exposed atomic.Bool
 	// adopting is the lock of adopt.
 	adopting chan struct{}
 
@@ -198,10 +203,16 @@ func (n *Node) Site() lease.Site {
 
 // catchUp applies the row to this node, and the partner's last answer to the row.
 func (n *Node) catchUp(ctx context.Context) error {
-	if err := cmp.Or(n.Look(ctx), n.adopt(ctx)); err != nil {
+	if err := n.refresh(ctx); err != nil {
 		return err
 	}
 	return n.react(ctx)
+}
+
+// refresh reads the row, and adopts it. A node without a quorum cannot read it, but must still adopt the news of a promotion.
+func (n *Node) refresh(ctx context.Context) error {
+	err := n.Look(ctx)
+	return errors.Join(err, n.adopt(ctx))
 }
 
 // adopt passes the Site to the sessions. If this is read-only, no client learns of a commit afterwards.
@@ -232,8 +243,11 @@ func (n *Node) adopt(ctx context.Context) error {
 func (n *Node) announce(ctx context.Context) error {
 	for done := []keys.NodeID(nil); ; {
 		nodes, err := n.cfg.Users(ctx)
-		if nodes = slices.DeleteFunc(nodes, func(id keys.NodeID) bool { return slices.Contains(done, id) }); err != nil || len(nodes) == 0 {
-			return cmp.Or(err, n.adopt(ctx))
+		if err != nil {
+			return err
+		}
+		if nodes = slices.DeleteFunc(nodes, func(id keys.NodeID) bool { return slices.Contains(done, id) }); len(nodes) == 0 {
+			return n.adopt(ctx)
 		}
 		peer.Ask(ctx, n.cfg.Peers, nodes, askTimeout, callLook, peer.None{}, func(id keys.NodeID, _ peer.None) { done = append(done, id) })
 		if err := kv.Sleep(ctx, retryPause); err != nil {
@@ -245,13 +259,37 @@ func (n *Node) announce(ctx context.Context) error {
 // ask asks the partner for its role, and closes the gate if it has taken over. It needs no quorum.
 func (n *Node) ask(ctx context.Context, s *State) {
 	began := n.cfg.Clock.Physical()
-	if c, _, err := n.link.find(ctx, s.Addrs); err == nil && n.isPartner(s, c) {
+	var c *Card
+	if began-max(n.asked.Load(), s.Origin.Since.Micros()) >= askedAgeMax.Microseconds() {
+		c = n.link.findPatiently(ctx, s.Addrs)
+	}
+	if c == nil || n.cfg.Clock.Physical()-began > askTimeout.Microseconds() { // only a recent attempt opens the gate
+		n.hear(s, c)
+		began = n.cfg.Clock.Physical()
+		c, _, _ = n.link.find(ctx, s.Addrs)
+	}
+	n.hear(s, c)
+	n.asked.Store(began)
+}
+
+// hear notes an answer, which may be nil. A promoted standby supersedes this cluster even if it has forgotten it since.
+func (n *Node) hear(s *State, c *Card) {
+	if c != nil && (n.isPartner(s, c) || c.Cluster.SameFamily(s.Partner) && n.cfg.Cluster.SameFamily(c.Origin.Cluster)) {
 		n.heard.Store(c)
 		if c.Role == Primary || c.Role == Promoting {
 			n.superseded.Raise(c.Term)
 		}
 	}
-	n.asked.Store(began)
+}
+
+// ExposedWarning explains Status.Exposed.
+const ExposedWarning = "the primary is encrypted, but this standby stores its rows as plain text: restart each node with --encryption-key-file"
+
+// checkEncryption warns once if a node of the primary is encrypted, and this one is not.
+func (n *Node) checkEncryption(primary *Card) {
+	if primary.Encrypted && !n.cfg.Encrypted && !n.cfg.Gateway && !n.exposed.Swap(true) {
+		n.cfg.Log.Warn(ExposedWarning)
+	}
 }
 
 // isPartner reports whether two clusters name each other. Either may have been recovered from a lost quorum since.
@@ -262,12 +300,11 @@ func (n *Node) isPartner(s *State, c *Card) bool {
 // react changes the role of a primary as the partner's last answer demands.
 func (n *Node) react(ctx context.Context) error {
 	s, c := n.state.Load(), n.heard.Load()
-	if c == nil || !n.isPartner(s, c) {
-		return nil
-	}
 	role, superseded := Fenced, s.Term < n.superseded.Load()
 	switch {
 	case s.Role == Primary && superseded:
+	case c == nil || !n.isPartner(s, c):
+		return nil
 	case s.Role == Fenced && !superseded && s.Switch <= c.GivenUp:
 		role = Primary
 	case s.Role == Fenced && superseded && c.Role == Primary && c.lostNothingOf(s):

@@ -142,6 +142,7 @@ func (o *owner) connect(ctx context.Context) (r remote, upTo hlc.Timestamp, err 
 	if r.card, r.addr, err = r.link.find(ctx, o.s.Addrs); err != nil {
 		return r, 0, err
 	}
+	o.n.checkEncryption(r.card)
 	upTo, err = peer.Call[hlc.Timestamp](ctx, r.send, r.addr, callAdvance, o.n.card())
 	return r, upTo, cmp.Or(err, o.n.checkFormat(r.card))
 }
@@ -157,7 +158,10 @@ func (o *owner) settle(ctx context.Context, moment hlc.Timestamp) (hlc.Timestamp
 // begin gives a cluster the rows of its first moment.
 func (o *owner) begin(ctx context.Context) error {
 	r, _, err := o.connect(ctx)
-	if err := cmp.Or(err, o.n.announce(ctx)); err != nil {
+	if err != nil {
+		return err
+	}
+	if err := o.n.announce(ctx); err != nil {
 		return err
 	}
 	if err := o.n.cfg.CopyKeys(ctx, r.send, r.addr); err != nil {
@@ -195,7 +199,10 @@ func dropReaders(ctx context.Context, t catalog.Txn) error {
 		}
 		return nil
 	}
-	return cmp.Or(catalog.ScanAll(ctx, t, keys.Span{Start: keys.SystemMin, End: keys.SystemEnd}, drop), catalog.ScanAll(ctx, t, slots, drop))
+	if err := catalog.ScanAll(ctx, t, keys.Span{Start: keys.SystemMin, End: keys.SystemEnd}, drop); err != nil {
+		return err
+	}
+	return catalog.ScanAll(ctx, t, slots, drop)
 }
 
 // round applies the next interval. If a switch is planned, it also fences the primary and applies the rest.
@@ -238,14 +245,15 @@ func (o *owner) advance(ctx context.Context, r remote, upTo hlc.Timestamp, last 
 			s.beginPromotion(at, true)
 		}
 	})
-	return cmp.Or(err, o.n.adopt(ctx))
+	if err != nil {
+		return err
+	}
+	return o.n.adopt(ctx)
 }
 
 // promote makes the cluster the primary, with the rows of its last complete moment.
 func (o *owner) promote(ctx context.Context) error {
-	if !o.s.Origin.Planned {
-		o.tryFence(ctx)
-	}
+	forgotten := !o.s.Origin.Planned && o.tryFence(ctx)
 	if o.s.Target != 0 {
 		if err := o.rewind(ctx, o.s.At); err != nil {
 			return err
@@ -257,12 +265,18 @@ func (o *owner) promote(ctx context.Context) error {
 	}
 	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
 		s.Role, s.Moment, s.Work, s.Origin.Since = Primary, s.At, Work{}, since
+		if forgotten {
+			s.dropPartner()
+		}
 		// A new branch needs keys without versions, so the IDs of discarded tables are skipped.
 		used, err := usedIDs(ctx, t)
 		if err == nil && used < s.UsedIDs {
 			err = t.Put(ctx, catalog.IDCounterKey(), strconv.AppendInt(nil, s.UsedIDs, 10))
 		}
-		return cmp.Or(err, adoptJobs(ctx, t, s.Origin, o.n.cfg.Cluster.String()))
+		if err != nil {
+			return err
+		}
+		return adoptJobs(ctx, t, s.Origin, o.n.cfg.Cluster.String())
 	})
 	if err != nil {
 		return err
@@ -272,16 +286,21 @@ func (o *owner) promote(ctx context.Context) error {
 }
 
 // tryFence fences the old primary if it answers. Otherwise it waits until a primary that stands still must ask before its next write.
-func (o *owner) tryFence(ctx context.Context) {
+// A primary that has forgotten this standby stays as it is.
+func (o *owner) tryFence(ctx context.Context) (forgotten bool) {
 	ctx, cancel := context.WithTimeout(ctx, askedAgeMax)
 	defer cancel()
-	_, addr, err := o.n.link.find(ctx, o.s.Addrs)
+	c, addr, err := o.n.link.find(ctx, o.s.Addrs)
+	if err == nil && !c.CutOff && c.Cluster.SameFamily(o.s.Partner) && !o.n.isPartner(o.s, c) {
+		return true
+	}
 	if err == nil {
 		_, err = peer.Call[hlc.Timestamp](ctx, o.n.link.send, addr, callFence, o.n.card())
 	}
 	if err != nil {
 		<-ctx.Done()
 	}
+	return false
 }
 
 func usedIDs(ctx context.Context, t catalog.Txn) (int64, error) {

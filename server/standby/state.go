@@ -107,6 +107,8 @@ func (s *State) beginPromotion(now hlc.Timestamp, planned bool) {
 	s.Origin = Origin{Cluster: s.Partner, Moment: s.Moment, At: s.At, Planned: planned}
 }
 
+func (s *State) dropPartner() { s.Partner, s.Addrs, s.Moment = "", nil, 0 }
+
 func decodeState(value []byte, found bool) (*State, error) {
 	s := &State{Role: Primary}
 	if !found {
@@ -142,7 +144,10 @@ func (n *Node) update(ctx context.Context, fn func(context.Context, catalog.Txn,
 		} else if !bytes.Equal(row, old) {
 			err = t.Put(ctx, key, row)
 		}
-		return cmp.Or(err, t.Put(ctx, backupjob.StandbyKey, value))
+		if err != nil {
+			return err
+		}
+		return t.Put(ctx, backupjob.StandbyKey, value)
 	})
 	if err == nil {
 		n.learn(s)

@@ -498,6 +498,10 @@ func TestStandbyRules(t *testing.T) {
 		}
 		require.NoError(t, b.admin(1).ForgetStandby(b.ctx()))
 		a.await(func(s standby.Status) bool { return strings.Contains(s.Error, "forgotten") })
+		status, err := a.admin(1).Promote(a.ctx(), true)
+		require.NoError(t, err)
+		require.Empty(t, status.Partner)
+		b.run("defaultdb", "DELETE FROM kept")
 	})
 }
 
@@ -630,4 +634,38 @@ func TestStandbyEndsBackupChain(t *testing.T) {
 		a.refuses("55000", "BACKUP INTO LATEST IN '"+folder+"'")
 		a.run("defaultdb", "BACKUP INTO '"+folder+"'", "BACKUP INTO LATEST IN '"+folder+"'")
 	})
+}
+
+// TestStandbyReturningPrimary starts a primary whose standby is slow, silent, or has taken over.
+func TestStandbyReturningPrimary(t *testing.T) {
+	for name, c := range map[string]struct {
+		promoted, forgets bool
+		delay             time.Duration
+	}{
+		"slow standby": {delay: 2 * time.Second}, "silent standby": {delay: time.Minute},
+		"slow primary": {promoted: true, delay: 900 * time.Millisecond}, "primary without a standby": {promoted: true, forgets: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				a, b := newStandbyPair(t, 2, 1, 1)
+				require.NoError(t, b.follow(standby.FollowRequest{}))
+				a.crash(1, false)
+				if c.promoted {
+					_, err := b.admin(1).Promote(b.ctx(), true)
+					require.NoError(t, err)
+				}
+				if c.forgets {
+					require.NoError(t, b.admin(1).ForgetStandby(b.ctx()))
+				}
+				b.Net.Slow("n1", "abroad1", c.delay)
+				require.NoError(t, a.restart(1))
+				if c.promoted {
+					a.refuses("25006", "CREATE TABLE lost ()")
+					a.await(func(s standby.Status) bool { return s.Switch == hlc.Max })
+				} else {
+					a.run("defaultdb", "CREATE TABLE kept ()")
+				}
+			})
+		})
+	}
 }

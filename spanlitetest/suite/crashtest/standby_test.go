@@ -1,0 +1,39 @@
+package crashtest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// TestStandbyAdvice checks what the commands tell an operator who makes a mistake.
+func TestStandbyAdvice(t *testing.T) {
+	a, b := newEncryptedSite(t, 1), newCluster(t, 1)
+	primary := a.nodes[0]
+	_, err := b.admin(b.nodes[0], "standby", "follow", primary.sql)
+	require.ErrorContains(t, err, "not its --sql-addr")
+	require.Contains(t, b.operate("standby", "follow", primary.listen), "stores its rows as plain text")
+	_, err = a.admin(primary, "node", "rebuild", "n1", "--store="+primary.store)
+	require.ErrorContains(t, err, "warning: the store is encrypted")
+	require.Contains(t, b.operate("standby", "promote"), "slots have not moved")
+}
+
+// TestRestartNeedsNoInit asks a node that waits for the rest of its cluster.
+func TestRestartNeedsNoInit(t *testing.T) {
+	c := newCluster(t, 3)
+	c.awaitReplicas(c.nodes[0], 3, "", patience)
+	for _, p := range c.nodes {
+		p.kill()
+	}
+	c.nodes[0].start()
+	c.eventually(patience, "the reason", func() error {
+		_, err := c.admin(c.nodes[0], "standby", "status")
+		require.Error(t, err)
+		require.NotContains(t, err.Error(), "spanlite init")
+		if strings.Contains(err.Error(), "rest of its cluster") {
+			return nil
+		}
+		return err
+	})
+}
