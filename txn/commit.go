@@ -378,7 +378,7 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 			return nil
 		}
 		// The timestamp of a write is above that of the record. Verify the reads at the later timestamp and write the STAGING
-		// record again. The intents stay. Release 0.4.0 does not report the record's timestamp, so the record may be complete.
+		// record again. The intents stay. If the reply has lacked the record's timestamp, the record may be complete.
 		m.staging = maybeComplete
 		if t.meta.Isolation == kv.Serializable {
 			if err := t.moveUp(ctx, t.meta.WriteTS, kv.RetryPushed, kv.Conflict{}); err != nil {

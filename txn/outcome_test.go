@@ -188,7 +188,7 @@ func TestSpillLostAnswer(t *testing.T) {
 }
 
 // oldLeaseholders is a kv.Sender whose replies lack the timestamp of a transaction record, and that refuses conditions in a one-phase
-// commit, as release 0.4.0 does.
+// commit.
 type oldLeaseholders struct{ kv.Sender }
 
 func (s oldLeaseholders) Send(ctx context.Context, b *kv.Batch) error {

@@ -288,7 +288,7 @@ const notRestored = `The new cluster lacks these things of the old one:
   replication slots      create them again, and let their consumers copy the tables again
   the key for secrets    copy its file from the old cluster; subscriptions and the secrets in access rules need it
   prepared transactions  they count as rolled back
-Subscriptions are disabled until ALTER SUBSCRIPTION ... ENABLE.
+Subscriptions are disabled. Drop them and create them again.
 `
 
 // progress prints the progress of a command to the standard error every few seconds.

@@ -75,7 +75,8 @@ nfpms:
       - {src: bin/release-files/completions/spanlite.zsh, dst: /usr/share/zsh/site-functions/_spanlite, packager: rpm}
       - {src: bin/release-files/third-party-licences.gz, dst: /usr/share/doc/spanlite/}
       - {src: bin/release-files/changelog.gz, dst: /usr/share/doc/spanlite/}
-      - {src: docs/*, dst: /usr/share/doc/spanlite/}
+      - {src: docs, dst: /usr/share/doc/spanlite, type: tree}
+      - {src: deploy/prometheus/alerts.yml, dst: /usr/share/doc/spanlite/}
       - {src: NOTICE, dst: /usr/share/doc/spanlite/}
       - {src: deploy/release/copyright, dst: /usr/share/doc/spanlite/, packager: deb}
       - {src: LICENSE, dst: /usr/share/licenses/spanlite/LICENSE, type: license, packager: rpm}
