@@ -141,8 +141,9 @@ type Process struct {
 	// Flags has the value of each flag of the process by its name, for reports, which add the defaults. It has no secrets. It is nil
 	// in an embedded node. Node.Reload replaces it, so the node reads it through currentConfig.
 	Flags map[string]string
-	// LastCrash is the runtime's report of the crash that has ended the node's previous process, or nil.
-	LastCrash []byte
+	// TakeCrash returns the runtime's report of the crash that has ended the node's previous process, or nil. The node calls it once,
+	// after it has accepted its store and before it runs a job. By default, there is no report.
+	TakeCrash func() []byte
 	// Processors tells the node when it is short of processor time. If it is zero, the node estimates this from its requests.
 	Processors Processors
 }
@@ -258,6 +259,9 @@ func (c Config) withDefaults() Config {
 	c.TimeUntilStoreDead = cmp.Or(c.TimeUntilStoreDead, time.Minute)
 	c.DrainTimeout = cmp.Or(c.DrainTimeout, 15*time.Second)
 	c.MaxVersion = cmp.Or(c.MaxVersion, clusterversion.Latest)
+	if c.TakeCrash == nil {
+		c.TakeCrash = func() []byte { return nil }
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}

@@ -92,7 +92,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Postgres: query.PostgresNames{}, Present: g.db.Present, Peers: g.schemaLocks, Placer: c, Logger: p.log,
 		GCTTL: p.cfg.GCTTL, Dictionaries: dictionaries, Extensions: control.Folder(p.cfg.ExtensionDir), Memory: p.schemaAccount,
 		Clock: c.clock, VectorBytes: p.cfg.SQLMemoryBytes / 2, JobMemory: p.jobMemory, Scheduler: p.scheduler,
-		Start: job.Start{Culprit: job.Culprit(p.cfg.LastCrash), PauseAll: p.cfg.PauseJobs, Gateway: p.cfg.Gateway},
+		Start: job.Start{Culprit: job.Culprit(p.cfg.TakeCrash()), PauseAll: p.cfg.PauseJobs, Gateway: p.cfg.Gateway},
 	})
 	g.jobs = g.newJobRunner()
 	g.backups = backupjob.Service{

@@ -72,7 +72,7 @@ func (p *process) schemaAccount() change.Account {
 	return p.memory.NewAccount()
 }
 
-// LabelCrashes prepares the process, so that the report of a crash names the job that has caused it. See Config.LastCrash.
+// LabelCrashes prepares the process, so that the report of a crash names the job that has caused it. See Config.TakeCrash.
 func LabelCrashes() { job.LabelCrashes() }
 
 // jobShare implements schemachange.Share.

@@ -46,10 +46,9 @@ func lastCrash(o *startOptions) []byte {
 	return tail(crashBytesMax)
 }
 
-// reportCrashes makes the runtime report crashes to an empty file in the store, unless there is a log file. It does nothing if the store
-// does not exist yet.
+// reportCrashes makes the runtime report crashes to an empty file in the store, unless there is a log file.
 func reportCrashes(o *startOptions) {
-	if entries, _ := os.ReadDir(o.cfg.StoreDir); o.log.file != "" || len(entries) == 0 {
+	if o.log.file != "" || o.cfg.Gateway || o.cfg.StoreDir == "" {
 		return
 	}
 	f, err := os.OpenFile(filepath.Join(o.cfg.StoreDir, crashFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)

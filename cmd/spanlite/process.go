@@ -46,7 +46,6 @@ func runNode(o *startOptions, args []string) error {
 	signal.Notify(hangups, syscall.SIGHUP)
 	server.LabelCrashes()
 	crash := lastCrash(o)
-	reportCrashes(o)
 	log, err := openLog(o.log, o.cfg.ListenAddr)
 	if err != nil {
 		return err
@@ -54,7 +53,12 @@ func runNode(o *startOptions, args []string) error {
 	p := &process{args: args, started: o, log: log, cfg: o.cfg}
 	o.warnOfVariables(p.log.own())
 	p.cfg.Logger, p.cfg.Log.Flush, p.cfg.Log.Capture = log.Logger, log.flush, true
-	p.cfg.LastCrash, p.cfg.Processors = crash, processors()
+	p.cfg.Processors = processors()
+	p.cfg.TakeCrash = func() (report []byte) {
+		reportCrashes(o)
+		report, crash = crash, nil // the node can restart in this process, and a crash counts once
+		return report
+	}
 
 	addSpareProcessors()
 	tuneMalloc()
@@ -135,7 +139,6 @@ func (p *process) run(ctx context.Context) error {
 func (p *process) serve(ctx context.Context) error {
 	p.mu.Lock()
 	cfg := p.cfg
-	p.cfg.LastCrash = nil // a crash counts once
 	p.mu.Unlock()
 	tellSystemd("", "starting; a node of a cluster waits for most other nodes")
 	node, err := server.Start(ctx, cfg)
@@ -145,7 +148,6 @@ func (p *process) serve(ctx context.Context) error {
 		}
 		return err
 	}
-	reportCrashes(p.started) // the store may be new
 	p.setNode(node)
 	tryPrint(os.Stdout, banner(node, cfg))
 	tellSystemd(daemon.SdNotifyReady, fmt.Sprintf("n%d serves SQL at %s", node.ID(), node.SQLAddr()))

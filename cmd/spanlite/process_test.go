@@ -215,3 +215,26 @@ func TestManAndCompletion(t *testing.T) {
 	require.NotContains(t, string(out), "troff:")
 	require.Contains(t, string(out), "Environment: SPANLITE_GC_TTL")
 }
+
+// TestRefusedStartKeepsCrashReport starts a node with a wrong key after a crash.
+func TestRefusedStartKeepsCrashReport(t *testing.T) {
+	t.Chdir(t.TempDir())
+	ports, file := freePorts(t, 2), filepath.Join("store", crashFile)
+	notify, expect := listenAsSystemd(t)
+	start := func(digit string) *exec.Cmd {
+		require.NoError(t, os.WriteFile("key", []byte(strings.Repeat(digit, 64)), 0o600))
+		return program(t, []string{notify}, "start", "--store=store", "--encryption-key-file=key", "--http-addr=",
+			"--listen-addr=localhost:"+ports[0], "--sql-addr=localhost:"+ports[1])
+	}
+	node := startInBackground(t, start("1"))
+	expect("READY=1")
+	require.NoError(t, node.Process.Signal(syscall.SIGABRT))
+	require.Error(t, node.Wait())
+
+	out, err := start("2").CombinedOutput()
+	require.Error(t, err)
+	require.Contains(t, string(out), "key")
+	report, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Contains(t, string(report), "goroutine")
+}
