@@ -22,8 +22,8 @@ var markedTable = regexp.MustCompile(`(?s)(<!-- table (\S+) -->\n).*?(<!-- end -
 // outdated returns the new text of each document whose tables differ from the recorded runs.
 func outdated(root fs.FS) (map[string]string, error) {
 	r := results{root}
-	tables, err := template.New("").Funcs(template.FuncMap{"rows": r.rows, "last": r.last, "sum": r.sum, "words": strings.Fields}).
-		ParseFS(root, path.Join(resultsDir, "tables.tmpl"))
+	functions := template.FuncMap{"rows": r.rows, "last": r.last, "sum": r.sum, "words": strings.Fields, "replace": strings.ReplaceAll}
+	tables, err := template.New("").Funcs(functions).ParseFS(root, path.Join(resultsDir, "tables.tmpl"))
 	if err != nil {
 		return nil, err
 	}
