@@ -471,6 +471,14 @@ func (p *dtParser) namedZone(name string, certain bool) dtError {
 
 // word interprets a word. next has the tokens after it.
 func (p *dtParser) word(text string, next []dtToken) (dtMask, dtError) {
+	if loc, east := localAbbrev(text, p.settings); loc != nil {
+		if p.timeOnly {
+			p.setOffset(east)
+		} else {
+			p.f.hasZone, p.f.zone = true, loc
+		}
+		return maskZone, dtOK
+	}
 	if zone, ok := zoneAbbrevs[text]; ok {
 		if p.timeOnly || zone.zone == "" {
 			p.setOffset(zone.east * 60)

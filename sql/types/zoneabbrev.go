@@ -1,6 +1,7 @@
 package types
 
 import (
+	"cmp"
 	"math"
 	"strings"
 	"time"
@@ -72,9 +73,34 @@ func abbrevZone(name string) (*time.Location, bool) {
 	}
 	upper := strings.ToUpper(name)
 	if a.zone != "" {
-		return historyOf(upper, a.zone)
+		zone, ok := LoadZone(a.zone)
+		if !ok {
+			return nil, false
+		}
+		loc, ok := historyOf(upper, zone)
+		return cmp.Or(loc, zone), ok
 	}
 	return time.FixedZone(upper, a.east*60), true
+}
+
+// localAbbrevs has the results of historyOf by zone and abbreviation.
+var localAbbrevs ZoneCache
+
+// localAbbrev returns the meaning of an abbreviation in the session's time zone and its latest offset, such as IST in Asia/Kolkata. It
+// returns nil if the default meaning applies. name is in lower case.
+func localAbbrev(name string, s *Settings) (loc *time.Location, east int) {
+	usual, known := zoneAbbrevs[name]
+	if s == nil || s.Location == time.UTC || !known && name != "lmt" {
+		return nil, 0
+	}
+	loc, _ = localAbbrevs.Get(s.Location.String()+" "+name, func() (*time.Location, bool) { return historyOf(strings.ToUpper(name), s.Location) })
+	if loc == nil {
+		return nil, 0
+	}
+	if _, east = time.Unix(math.MaxInt32, 0).In(loc).Zone(); known && east == usual.east*60 {
+		return nil, 0
+	}
+	return loc, east
 }
 
 // CutZoneAbbrev removes the longest abbreviation of a time zone from the start of s. loc is that zone, or nil if s starts with none.
@@ -89,12 +115,8 @@ func CutZoneAbbrev(s string) (loc *time.Location, rest string) {
 }
 
 // historyOf returns a location that always has the offset which an abbreviation last had in a time zone. Before its first use, the
-// first offset applies. If the abbreviation is unknown there, all offsets are those of the zone.
-func historyOf(abbrev, zone string) (*time.Location, bool) {
-	loc, ok := LoadZone(zone)
-	if !ok {
-		return nil, false
-	}
+// first offset applies. The location is nil if the abbreviation is unknown there.
+func historyOf(abbrev string, loc *time.Location) (*time.Location, bool) {
 	var periods []zonePeriod
 	const lastYear = 2037 // the rules for later years repeat
 	for t := time.Date(1800, 1, 1, 0, 0, 0, 0, time.UTC).In(loc); t.Year() <= lastYear; {
@@ -108,10 +130,13 @@ func historyOf(abbrev, zone string) (*time.Location, bool) {
 		if end.IsZero() {
 			break
 		}
+		if !end.After(t) { // ZoneBounds ends a leap year one day early if the zone follows a rule
+			end = t.Add(24 * time.Hour)
+		}
 		t = end
 	}
 	if len(periods) == 0 {
-		return loc, true
+		return nil, true
 	}
 	loc, err := time.LoadLocationFromTZData(abbrev, zoneData(periods, ""))
 	return loc, err == nil

@@ -86,3 +86,11 @@ select make_timestamptz(2014, 10, 26, 0, 0, 0, 'MSK') at time zone 'UTC';
 select make_timestamptz(2010, 2, 27, 3, 45, 00, '{zoff}');
 select '294276-12-31 23:59:59+00'::timestamptz;
 select timestamptz(date '1994-01-01', time '11:00'), timestamptz(date '1994-01-01', time with time zone '11:00-5');
+
+-- In input, an abbreviation has the meaning that it has in the session's time zone.
+set timezone = 'Asia/Kolkata';
+select timestamptz '2020-01-01 12:00 IST', timetz '12:00 IST', timestamptz '2020-01-01 12:00 CST';
+set timezone = 'Asia/Shanghai';
+select timestamptz '2020-01-01 12:00 IST', timestamptz '2020-01-01 12:00 CST', timestamptz '1800-01-01 12:00 LMT';
+set timezone = 'UTC';
+select timestamptz '1800-01-01 12:00 LMT';
