@@ -129,7 +129,23 @@ func (c *Cursor) Wants(n int64) {
 		c.root.Want(run.Demand{Rows: n})
 	default:
 		c.root.Want(run.AllRows)
+		if r := &c.r; !c.opened && r.AtBind == nil && !r.Stable && readsAfterCalls(r.Plan) {
+			r.writes.Hide = true // this computes all rows at once, which a caller that may stop early would notice
+		}
 	}
+}
+
+// readsAfterCalls reports whether a query may begin to read a table after one of its functions has written.
+func readsAfterCalls(p *plan.Physical) bool {
+	if !p.CallsMayWrite || !p.ReadOnly || p.Kind != plan.KindSelect || len(p.Tables) == 0 {
+		return false
+	}
+	for n := p.Root; len(n.Kids()) > 0; n = n.Kids()[0] {
+		if _, looksUp := n.(*plan.PLookupJoin); looksUp || len(n.Kids()) > 1 {
+			return true
+		}
+	}
+	return p.Subqueries > 0 || len(p.CTEs) > 0
 }
 
 // Next returns the next batch of rows, or nil at the end. The batch is valid until the next call.
@@ -277,7 +293,7 @@ func (c *Cursor) write() error {
 	return r.modifyingCTEs(false)
 }
 
-// readAll reads all rows of a SELECT while the writes of its WITH queries are hidden.
+// readAll reads all rows of a SELECT while the writes of its WITH queries and functions are hidden.
 func (c *Cursor) readAll() error {
 	store := run.NewPagedStore(&c.r.State, c.r.Plan.Root.Phys().Types())
 	c.rows = &run.StoreReader{Store: store}

@@ -76,3 +76,15 @@ func (c *Codec) ExclusionSpans(x *catalog.Index, values []types.Datum) ([]Exclus
 	first, last := slices.Concat(prefix, nodeAt(nil).end()), append(prefix, markValue+1)
 	return []ExclusionSpan{{Start: first, End: start, Last: true}, {Start: start, End: end}, {Start: end, End: last, First: true}}, nil
 }
+
+// OverlapSpans is like ExclusionSpans, but is also complete if the existing rows overlap each other. It returns nil if ExclusionSpans
+// does not depend on that.
+func (c *Codec) OverlapSpans(m *types.Meter, x *catalog.Index, values []types.Datum) ([]keys.Span, error) {
+	n, disjoint := disjointColumn(x)
+	for _, tree := range c.index(x).trees {
+		if disjoint && tree.ordinary && tree.Column == n {
+			return c.RangeSpans(m, x, Search{Column: n, Group: tree.Group, Values: values, Op: "&&"}, types.RangesOf(values[n]))
+		}
+	}
+	return nil, nil
+}

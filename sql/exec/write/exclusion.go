@@ -95,7 +95,17 @@ func (q *constraintQueue) excluded(u uniqueCheck) error {
 // refuseConflict returns an error if another row conflicts with the values of the row of a check.
 func (q *constraintQueue) refuseConflict(u uniqueCheck, values []types.Datum) error {
 	w := q.r.writer(u.w)
-	other, err := w.conflicting(u.index, values, func(key []byte) bool { return bytes.Equal(key, u.subject) || q.queuedFor(key) > 0 })
+	metQueued := false
+	ignored := func(key []byte) bool {
+		queued := q.queuedFor(key) > 0
+		metQueued = metQueued || queued
+		return queued || bytes.Equal(key, u.subject)
+	}
+	other, err := w.conflicting(u.index, values, ignored)
+	// A queued neighbour may hide a conflict. Its own check would fail, but a trigger could remove both rows before.
+	if other == nil && err == nil && metQueued && len(q.r.events) > 0 {
+		other, err = w.overlapping(u.index, values, ignored)
+	}
 	if other == nil || err != nil {
 		return err
 	}
@@ -155,11 +165,36 @@ func (w *writer) rowOfEntry(x *catalog.Index, key, value []byte) (types.Row, err
 // conflicting returns a row that conflicts with the given values, or nil if there is none. It skips the entries whose keys are ignored.
 // The caller must hold the lock on the key of ExclusionLock.
 func (w *writer) conflicting(i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
-	x := &w.t.Indexes[i]
-	spans, err := w.codec.ExclusionSpans(x, values)
+	spans, err := w.codec.ExclusionSpans(&w.t.Indexes[i], values)
 	if err != nil {
 		return nil, err
 	}
+	return w.conflictIn(spans, i, values, ignored)
+}
+
+// overlapping is like conflicting, but searches rowenc.Codec.OverlapSpans. Most of them are empty, which one round trip shows.
+func (w *writer) overlapping(i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
+	spans, err := w.codec.OverlapSpans(w.r.Eval.Settings.MeterOrNil(), &w.t.Indexes[i], values)
+	if len(spans) == 0 || err != nil {
+		return nil, err
+	}
+	counts := make([]int, len(spans))
+	done, _, err := w.r.WithWrites().ScanMany(w.r.Ctx, spans, txn.ScanOptions{MaxBytes: txn.DefaultPageBytes}, new(kv.Rows), counts)
+	if err != nil {
+		return nil, err
+	}
+	var filled []rowenc.ExclusionSpan
+	for j, s := range spans {
+		if counts[j] > 0 || j >= done {
+			filled = append(filled, rowenc.ExclusionSpan{Start: s.Start, End: s.End})
+		}
+	}
+	return w.conflictIn(filled, i, values, ignored)
+}
+
+// conflictIn returns the first row in some spans of index i that conflicts with the values.
+func (w *writer) conflictIn(spans []rowenc.ExclusionSpan, i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
+	x := &w.t.Indexes[i]
 	test := func(key, value []byte) (types.Row, error) {
 		if ignored(key) {
 			return nil, nil

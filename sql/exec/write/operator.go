@@ -51,8 +51,9 @@ func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.Trigger
 	o.batches = !observed && (r.Batches || !o.anyTable(hasTriggers))
 	_, isList := source.(*plan.PValues)
 	o.rowByRow = observed && !isList && plan.PhysTraits(source).Any(r.Plan.Effects())
-	// The queries of a statement must not see its writes.
-	if o.rowByRow || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
+	// The queries of a statement must not see its writes, or those of its functions.
+	readsAfterCalls := r.Plan.Traits.Any(expr.MayWrite) && r.Plan.Subqueries > 0
+	if o.rowByRow || readsAfterCalls || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
 		r.Hide = true
 	}
 }

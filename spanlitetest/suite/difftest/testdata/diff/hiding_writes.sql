@@ -99,3 +99,20 @@ select (select count(*) from i), (select count(*) from q), (select pad from q wh
        (select count(*) from q where tags && array[13, 100, -13]), (select count(*) from i join q using (id)), (select count(*) from u join q using (id));
 select count(*), sum(e) from q;
 commit;
+
+-- A statement does not see the writes of its functions, even in a table that it reads after them.
+create table callers (id int primary key, n bigint);
+create table called (id int);
+insert into callers values (1), (2), (3);
+create function insert_called(i int) returns bigint language sql as 'insert into called values (i); select count(*) from called';
+-- @direct it writes
+select insert_called(id), (select count(*) from called where called.id <= callers.id) from callers order by id;
+-- @direct it writes
+select insert_called(4) union all select count(*) from called;
+update callers set n = insert_called(id) * 0 + (select count(*) from called where called.id <= callers.id) returning *;
+insert into callers select id + 3, insert_called(id) * 0 + (select count(*) from called where called.id <= callers.id) from callers returning *;
+create function failing_call(i int) returns int language plpgsql as $$
+  begin perform insert_called(i); begin perform insert_called(i), 1 / (i - i); exception when others then null; end; return i; end $$;
+-- @direct it writes
+select failing_call(id), (select count(*) from called where called.id <= callers.id) from callers order by id;
+select count(*) from called;

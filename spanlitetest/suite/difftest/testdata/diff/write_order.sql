@@ -162,6 +162,9 @@ insert into o_booked values (2, '[10,15)'), (3, '[13,18)');
 insert into o_booked values (4, '[1000,2000)');
 insert into o_booked values (5, '[1900,1910)'), (-1, '[1500,1510)');
 do $$ begin insert into o_booked values (5, '[1001,1003)'), (-1, '[1010,1012)'); exception when exclusion_violation then raise 'refused'; end $$;
+-- A later row does not hide the violation of an earlier one, even if the trigger would delete both.
+insert into o_booked values (-2, '[1900,1910)'), (-1, '[1500,1510)');
+insert into o_booked values (-2, '[1001,1003)'), (-1, '[1010,1012)');
 select * from o_booked order by id;
 create table o_far (id int, code int unique deferrable);
 create trigger o_clear after insert on o_far for each row when (new.id = 1) execute function run('delete from o_far where id = 1101');
