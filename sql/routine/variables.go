@@ -108,22 +108,18 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 		return v.t, nil
 	case d.LikeColumn != nil:
 		n := len(d.LikeColumn)
-		rel, err := x.relation(d.LikeColumn[:n-1])
+		row, err := x.rowType(d.LikeColumn[:n-1])
 		if err != nil {
 			return nil, err
 		}
-		for i := range rel.Cols() {
-			if c := &rel.Cols()[i]; c.Name == d.LikeColumn[n-1] && !c.Hidden {
-				return c.ValueType(), nil
+		for _, f := range row.Fields {
+			if f.Name == d.LikeColumn[n-1] {
+				return f.Type, nil
 			}
 		}
 		return nil, sqlstate.New(sqlstate.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", d.LikeColumn[n-1], d.LikeColumn[n-2])
 	case d.LikeRow != nil:
-		rel, err := x.relation(d.LikeRow)
-		if err != nil {
-			return nil, err
-		}
-		return catalog.RowType(rel), nil
+		return x.rowType(d.LikeRow)
 	}
 	name, err := parser.ParseType(d.Type)
 	if err != nil {
@@ -136,12 +132,21 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 	return t, err
 }
 
-func (x *interpreter) relation(parts []string) (catalog.Relation, error) {
+// rowType returns a composite type, or the row type of a relation.
+func (x *interpreter) rowType(parts []string) (*types.T, error) {
 	name := ast.ObjectName{Pos: ast.NoPos, Name: parts[len(parts)-1]}
 	if len(parts) > 1 {
 		name.Schema = parts[len(parts)-2]
 	}
-	return x.host.Catalog().ResolveRelation(x.ec.Ctx, bind.ObjectName(name))
+	coll := x.host.Catalog()
+	rel, err := coll.ResolveRelation(x.ec.Ctx, bind.ObjectName(name))
+	if err == nil {
+		return catalog.RowType(rel), nil
+	}
+	if t, _ := coll.LookupType(x.ec.Ctx, bind.ObjectName(name)); t != nil && t.Kind == 'c' {
+		return t, nil
+	}
+	return nil, err
 }
 
 // variable returns the variable with a name, or the parameter with a number.

@@ -11,6 +11,17 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
+// CheckTableMethod returns an error for all access methods of tables except the default one.
+func CheckTableMethod(x *Txn, name string) error {
+	switch {
+	case name == "" || name == "heap":
+		return nil
+	case x.Node.Config.Postgres.HasObject("pg_am", name):
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "access method %q is not of type TABLE", name)
+	}
+	return sqlstate.New(sqlstate.UndefinedObject, "access method %q does not exist", name)
+}
+
 // CheckTablespace returns an error for all tablespaces except the two that every PostgreSQL server has.
 func CheckTablespace(name string) error {
 	switch name {

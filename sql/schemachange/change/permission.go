@@ -81,8 +81,11 @@ func (x *Txn) UsableType(n *ast.TypeName) (*types.T, error) {
 // columnType returns the type for column%TYPE in the declaration of a function. The name has up to three parts, the last of which
 // is the column.
 func (x *Txn) columnType(n ast.ObjectName) (*types.T, error) {
-	rel, err := x.Catalog.ResolveRelation(x.Ctx, catalog.Name{Schema: n.Catalog, Name: n.Schema})
-	if err != nil {
+	name := catalog.Name{Schema: n.Catalog, Name: n.Schema}
+	rel, err := x.Catalog.ResolveRelation(x.Ctx, name)
+	if t, _ := x.Catalog.LookupComposite(x.Ctx, name); t != nil {
+		rel = t.Class()
+	} else if err != nil {
 		return nil, err
 	}
 	for _, c := range rel.Cols() {

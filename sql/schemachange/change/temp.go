@@ -24,13 +24,14 @@ func IsTemp(p ast.Persistence, n ast.ObjectName) bool {
 
 // SchemaFor returns the schema for a new object, which may be temporary.
 func (x *Txn) SchemaFor(p ast.Persistence, n ast.ObjectName) (*catalog.Schema, error) {
-	if !IsTemp(p, n) {
-		return x.TargetSchema(n)
+	if p == ast.Temporary {
+		return x.tempSchema(n)
 	}
-	if p == ast.Unlogged {
+	sc, err := x.TargetSchema(n)
+	if err == nil && p == ast.Unlogged && sc.Temporary() {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "only temporary relations may be created in temporary schemas").At(int(n.Pos))
 	}
-	return x.tempSchema(n)
+	return sc, err
 }
 
 // tempSchema returns the session's schema for temporary objects. It creates the schema if necessary.

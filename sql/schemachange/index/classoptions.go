@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -64,9 +65,29 @@ func Nondeterministic(x *change.Txn, t *types.T) *catalog.Collation {
 	return x.CollationIn(t, func(o catalog.TextOrder) bool { return o.Nondeterministic })
 }
 
+// ComparedType is like catalog.IndexColumn.ValueType, but an expression also has the collation that it derives from its inputs.
+func ComparedType(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (*types.T, error) {
+	vt := k.ValueType(t)
+	if k.Num != 0 || k.Collation != 0 || vt.CollationOf() == 0 {
+		return vt, nil
+	}
+	e, err := x.StoredTree(t, k.Expr)
+	if err != nil {
+		return nil, err
+	}
+	l, err := bind.Statement(x.Ctx, x.PlanContext(change.ColumnsOnly(t)), change.SelectOver(t, e))
+	if err != nil || l.Result[0].Collation == 0 {
+		return vt, err
+	}
+	return vt.WithCollation(types.OID(l.Result[0].Collation)), nil
+}
+
 // Weights makes an index compare the weights of a column's texts if their collation is nondeterministic.
 func Weights(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.IndexColumn) error {
-	vt := k.ValueType(t)
+	vt, err := ComparedType(x, t, k)
+	if err != nil {
+		return err
+	}
 	l, record := Nondeterministic(x, vt), vt.CollationOf() == 0
 	if l == nil {
 		return nil
@@ -78,7 +99,8 @@ func Weights(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.Inde
 	case (k.Num == 0 || vt.IsArray() || record) && !ix.Unique && ix.Constraint == 0:
 		return nil // the index has the bytes, so it serves only comparisons in other collations
 	case k.Num == 0:
-		return sqlstate.Unsupported("a constraint on an expression with nondeterministic collation %q", l.Name)
+		return sqlstate.Unsupported("a constraint on an expression with nondeterministic collation %q", l.Name).
+			WithHint("Put the constraint on a generated column, or add COLLATE \"C\" to compare bytes.")
 	case (vt.IsArray() || record) && ix.Method != "":
 		return sqlstate.Unsupported("this constraint on an array or a record with nondeterministic collation %q", l.Name)
 	}

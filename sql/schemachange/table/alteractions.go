@@ -190,7 +190,7 @@ func init() {
 		},
 		ast.SetAccessMethod: {
 			name: "SET ACCESS METHOD", on: onTable | onMaterialized, pass: passOther, lock: change.AccessExclusiveLock,
-			apply: (*Alteration).refuseUnsupported, recurse: noRecursion,
+			apply: (*Alteration).setAccessMethod, recurse: noRecursion,
 		},
 		ast.ClusterOn: {
 			name: "CLUSTER ON", on: onTable | onMaterialized, pass: passOther, lock: change.ShareUpdateExclusiveLock,
@@ -284,7 +284,7 @@ func (a *Alteration) run(act *ast.AlterAction, only bool) error {
 		return atColumn(act, sqlstate.New(sqlstate.WrongObjectType, "cannot %s typed table", action.notOnTyped))
 	}
 	if action.apply == nil {
-		return a.refuseUnsupported(act) // an action with runAlone among others
+		return change.UnsupportedAt(act.Pos, "this ALTER TABLE action") // an action with runAlone among others
 	}
 	return action.apply(a, act)
 }

@@ -284,6 +284,9 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	switch using.(type) {
 	case nil:
 		using = &ast.ColumnRef{Pos: ast.NoPos, Parts: []string{c.Name}}
+		if c.Virtual { // it has no values to convert
+			using = &ast.Cast{Pos: ast.NoPos, X: &ast.Null{Pos: ast.NoPos}, Type: act.Type}
+		}
 	case *ast.Null, *ast.String: // a literal without a type
 		using = &ast.Cast{Pos: using.Position(), X: using, Type: act.Type}
 	}

@@ -118,8 +118,11 @@ func (a *Alteration) setTablespace(act *ast.AlterAction) error {
 	return change.CheckTablespace(act.Value)
 }
 
-func (a *Alteration) refuseUnsupported(act *ast.AlterAction) error {
-	return change.UnsupportedAt(act.Pos, "this ALTER TABLE action")
+func (a *Alteration) setAccessMethod(act *ast.AlterAction) error {
+	if act.Value == "default" {
+		return nil
+	}
+	return change.CheckTableMethod(a.Txn, act.Value)
 }
 
 // setOfType executes OF and NOT OF.

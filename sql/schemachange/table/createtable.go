@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -12,7 +13,7 @@ import (
 
 // Create runs CREATE TABLE.
 func Create(x *change.Txn, stmt *ast.CreateTable) error {
-	if err := change.CheckTablespace(stmt.Space); err != nil {
+	if err := cmp.Or(change.CheckTablespace(stmt.Space), change.CheckTableMethod(x, stmt.Using)); err != nil {
 		return err
 	}
 	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)

@@ -224,6 +224,10 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 	if t.Persistence == 'p' && ref.Persistence == 'u' {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "constraints on permanent tables may reference only permanent tables")
 	}
+	if ref.OnCommit == catalog.OnCommitDelete && t.OnCommit != catalog.OnCommitDelete && t.OnCommit != catalog.OnCommitDrop && !ref.Partitioned() {
+		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
+			WithDetail("Table %q references %q, but they do not have the same ON COMMIT setting.", t.Name, ref.Name)
+	}
 	fk := catalog.ForeignKey{Name: k.Name, Columns: nums, RefTable: ref.ID, OnUpdate: fkActions[r.OnUpdate], OnDelete: fkActions[r.OnDelete],
 		MatchFull: r.Match == ast.MatchFull, NotValid: k.NotValid || k.NotEnforced, NotEnforced: k.NotEnforced, Period: k.Period,
 		Deferrable: k.Deferral.Deferrable || k.Deferral.Deferred, Deferred: k.Deferral.Deferred}

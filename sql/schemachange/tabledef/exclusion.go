@@ -58,7 +58,11 @@ func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error
 	for i := range ix.Columns {
 		c := &ix.Columns[i]
 		c.Exclude = k.Exclude.Operators[i].Name
-		if (c.Num == 0 || c.Expr == nil) && index.Nondeterministic(x, c.ValueType(t)) != nil { // the index does not have weights
+		compared, err := index.ComparedType(x, t, c)
+		if err != nil {
+			return err
+		}
+		if (c.Num == 0 || c.Expr == nil) && index.Nondeterministic(x, compared) != nil { // the index does not have weights
 			return sqlstate.Unsupported("an exclusion constraint on an expression or an array with a nondeterministic collation")
 		}
 		if err := checkExcluding(x, ix, c); err != nil {

@@ -93,7 +93,7 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 		if err := function.SetKeyClass(x, strategy, &k, el.OpClass); err != nil {
 			return err
 		}
-		if k.Order, err = partitionOrder(x, t, strategy, &k, el); err != nil {
+		if k.Order, err = partitionOrder(x, t, strategy, &k); err != nil {
 			return err
 		}
 		p.Keys = append(p.Keys, k)
@@ -111,8 +111,12 @@ func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
 
 // partitionOrder returns the rules by which a partition key compares texts. Deterministic collations agree on equality, so they
 // matter only for ranges.
-func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn, el *ast.IndexElem) (catalog.TextOrder, error) {
-	id := catalog.ID(k.ValueType(t).CollationOf())
+func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn) (catalog.TextOrder, error) {
+	compared, err := index.ComparedType(x, t, k)
+	if err != nil {
+		return catalog.TextOrder{}, err
+	}
+	id := catalog.ID(compared.CollationOf())
 	if key := k.ValueType(t).Basic(); strategy == catalog.PartitionByRange && !x.Catalog.CollationByID(catalog.CollationIDDefault).ByBytes() {
 		if family := cmp.Or(key.Elem, key).Basic().Family; family == types.FamRecord || family == types.FamJSONB {
 			return catalog.TextOrder{}, sqlstate.Unsupported("a range partition key of type %s in a database with a locale", key.Plain())
@@ -123,13 +127,6 @@ func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.I
 	}
 	if c := x.CollationIn(k.ValueType(t), matters); c != nil && id == 0 {
 		return catalog.TextOrder{}, sqlstate.Unsupported("a partition key that is a record with collation %q", c.Name)
-	}
-	if id != 0 && k.Expr != nil && el.Collation.IsZero() {
-		l, err := bind.Statement(x.Ctx, x.PlanContext(change.ColumnsOnly(t)), change.SelectOver(t, el.Expr))
-		if err != nil {
-			return catalog.TextOrder{}, err
-		}
-		id = cmp.Or(l.Result[0].Collation, id)
 	}
 	order := x.Catalog.CollationByID(id).Order()
 	if k.UserClass != 0 && order.ICU {

@@ -240,6 +240,9 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if stmt.Materialized && q.ModifiesData() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use data-modifying statements in WITH")
 	}
+	if err := change.CheckTableMethod(x, stmt.Using); err != nil {
+		return err
+	}
 	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)
 	if err != nil {
 		return change.WithoutPosition(err)

@@ -79,3 +79,11 @@ alter index spgist_box reset (fillfactor);
 alter table t alter c0 type text using c0::text;
 alter table t alter c9 type varchar(20);
 cluster t using spgist_text;
+
+-- Tables have one access method.
+create table one_method (a int);
+alter table one_method set access method default;
+-- @each method = heap | btree | columnar
+alter table one_method set access method {method};
+create table with_{method} (a int) using {method};
+create table as_{method} using {method} as select 1;

@@ -127,3 +127,8 @@ drop type pair cascade;
 select * from nt;
 create table ck (p int, q text, constraint c check (row(p,q) is not null));
 insert into ck values (1,null);
+
+-- %TYPE and %ROWTYPE accept a composite type.
+create type priced_item as (name text, price numeric(5, 2));
+do $$ declare p priced_item.price%type := 1.234; r priced_item%rowtype := ('a', 2); begin raise notice '% %', p, r; end $$;
+create function item_name(priced_item.name%type) returns text language sql as 'select $1';

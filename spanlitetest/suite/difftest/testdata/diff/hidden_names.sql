@@ -129,3 +129,9 @@ create temp table t as select * from ids();
 delete from t where id = 1;
 select * from ids() order by 1;
 rollback;
+
+-- A temporary schema has no unlogged relations, however it is chosen.
+set search_path = pg_temp, public;
+create unlogged table not_logged (a int);
+create unlogged table not_logged as select 1;
+reset search_path;

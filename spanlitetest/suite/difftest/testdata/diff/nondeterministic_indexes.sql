@@ -32,3 +32,16 @@ alter table u{rows} alter s type text collate "C";
 insert into u{rows} values (0, 'A1');
 select id from u{rows} where s = 'A1';
 select indexdef from pg_indexes where tablename = 'u{rows}' order by 1;
+
+-- An expression has the collation of its columns, so its constraint must not compare bytes.
+create collation any_case (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create table trimmed (a text collate any_case, b text);
+create index on trimmed (trim(a));
+create unique index on trimmed (trim(a) collate "C");
+create unique index on trimmed (trim(b));
+-- @differs such a constraint is refused
+create unique index on trimmed (trim(a));
+-- @differs such a constraint is refused
+alter table trimmed add exclude (trim(a) with =);
+-- @differs such a constraint is refused
+alter table trimmed alter b type text collate any_case;

@@ -119,3 +119,8 @@ select setval('lasting', 7);
 select nextval('lasting');
 reset default_transaction_read_only;
 drop sequence lasting;
+
+-- A commit must not empty a referenced table alone.
+create temp table emptied_parent (a int primary key) on commit delete rows;
+create temp table emptied_child (a int references emptied_parent) on commit delete rows;
+create temp table kept_child (a int references emptied_parent);

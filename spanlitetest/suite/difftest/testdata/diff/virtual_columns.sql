@@ -169,3 +169,9 @@ alter table proven drop constraint ck, alter g set expression as (nullif(a, 1));
 alter table proven alter g drop not null;
 alter table proven drop constraint ck, alter g set expression as (nullif(a, 1)), alter g set not null;
 select * from proven;
+
+-- A new type converts no values, so the expression may use tableoid.
+create table with_oid (a int, b int generated always as (tableoid::int * 0 + a) virtual);
+insert into with_oid values (1);
+alter table with_oid alter b type numeric;
+table with_oid;
