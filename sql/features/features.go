@@ -3,7 +3,7 @@
 // The list has a single source: testdata/features.sql. It contains headings and the statements that demonstrate each feature. A
 // test of package spanlitetest/suite/logictest runs all statements and checks that the outcome matches the heading. If PostgreSQL is
 // installed, package spanlitetest/suite/difftest checks that the statements are valid there. The file is embedded in the program for the view
-// spanlite_features. The command "make generate" writes the tables of docs/compatibility.md from it.
+// spanlite_features. The command "make generate" writes the lists of docs/compatibility.md from it.
 package features
 
 import (
@@ -90,20 +90,20 @@ func parse(text string) (*List, error) {
 	return l, nil
 }
 
-// Document returns the list as Markdown tables, one for each group.
+// Document returns the list as Markdown, with a heading for each group.
 func (l *List) Document() string {
 	var b strings.Builder
 	group := ""
 	for _, f := range l.Features {
 		if f.Group != group {
 			group = f.Group
-			fmt.Fprintf(&b, "\n### %s\n\n| feature | |\n| --- | --- |\n", group)
+			fmt.Fprintf(&b, "\n### %s\n\n", group)
 		}
-		outcome := "works"
+		outcome := ""
 		if f.Refused != "" {
-			outcome = "refused: `" + f.Refused + "`"
+			outcome = ": **refused** (`" + f.Refused + "`)"
 		}
-		fmt.Fprintf(&b, "| %s | %s |\n", strings.ReplaceAll(f.Name, "*", `\*`), outcome)
+		fmt.Fprintf(&b, "* %s%s\n", strings.ReplaceAll(f.Name, "*", `\*`), outcome)
 	}
 	return b.String()
 }

@@ -11,15 +11,15 @@ import (
 
 //go:generate go test -run TestDocument -rewrite .
 
-var rewrite = flag.Bool("rewrite", false, "write the tables of docs/compatibility.md")
+var rewrite = flag.Bool("rewrite", false, "write the lists of docs/compatibility.md")
 
-// The tables of the document begin after the line in marker.
+// The lists of the document begin after the line in marker.
 const (
 	document = "../../docs/compatibility.md"
 	marker   = "<!-- made from sql/features/testdata/features.sql by make generate -->\n"
 )
 
-// TestDocument compares the tables in the document with the list that they are made from.
+// TestDocument compares the lists in the document with their source.
 func TestDocument(t *testing.T) {
 	l, err := parse(source)
 	require.NoError(t, err)

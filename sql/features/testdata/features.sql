@@ -678,7 +678,7 @@ select regexp_like(string => 'a', pattern => 'a');
 -- ## SET STATISTICS DEFAULT, SET STORAGE DEFAULT, STORAGE in CREATE TABLE
 create table stored (a text storage external);
 alter table stored alter a set storage default, alter a set statistics default;
--- ## SET ACCESS METHOD DEFAULT: 0A000
+-- ## SET ACCESS METHOD DEFAULT
 alter table t set access method default;
 -- ## identity columns, exclusion constraints and NOT VALID foreign keys of partitioned tables; DROP CONSTRAINT with ONLY
 create table parted (a int generated always as identity constraint positive check (a > 0), exclude (a with =)) partition by list (a);
@@ -721,7 +721,7 @@ create table truncated (at timestamptz);
 create index on truncated (date_trunc('day', at, 'UTC'));
 -- ## makeaclitem with several privileges, icu_unicode_version
 select makeaclitem(0, 10, 'select, update', false), icu_unicode_version();
--- ## %TYPE of an attribute of a composite type: 42809
+-- ## %TYPE of an attribute of a composite type
 create type located as (x int);
 do $$ declare v located.x%type; begin end $$;
 -- ## xmltext, XMLSERIALIZE with INDENT: 0A000
