@@ -114,7 +114,7 @@ func (c *conn) startup() (err error) {
 	}
 	c.rd.limit = c.srv.cfg.MessageBytesMax
 	c.srv.register(c, secretBytes)
-	args.RemoteAddr = c.nc.RemoteAddr().String()
+	args.RemoteAddr, args.LocalAddr = c.nc.RemoteAddr().String(), c.nc.LocalAddr().String()
 	args.Encrypted = c.peer().Encrypted
 	args.PID = c.pid
 	c.wr.message(&authenticationOK)

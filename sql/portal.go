@@ -558,7 +558,8 @@ func (ps *portals) enter(p *portal, late bool) error {
 	}
 	bound := p.compiled
 	_, err := ps.executor.EnterLate(p.stmt.AST, late, func(again bool) (*query.Plan, error) {
-		if again {
+		// As in PostgreSQL, a query has the privileges of its Bind, and a write or a call those of its Execute.
+		if again || bound.Role() != ps.state.UserID && (bound.Call || bound.Plan.Writes()) {
 			if err := ps.recompile(p); err != nil {
 				return nil, err
 			}

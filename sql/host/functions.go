@@ -1,6 +1,7 @@
 package host
 
 import (
+	"net/netip"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -65,6 +66,21 @@ var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (typ
 			return types.Null, nil
 		}
 		return types.NewString(s.State.Args.SystemUser), nil
+	},
+	"current_query() volatile nullable returns text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		return types.NewString(s.Recorder.Text()).Clone(), nil
+	},
+	"inet_client_addr() nullable returns inet": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		return addressOf(s.State.Args.RemoteAddr)
+	},
+	"inet_client_port() nullable returns int4": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		return portOf(s.State.Args.RemoteAddr), nil
+	},
+	"inet_server_addr() nullable returns inet": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		return addressOf(s.State.Args.LocalAddr)
+	},
+	"inet_server_port() nullable returns int4": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
+		return portOf(s.State.Args.LocalAddr), nil
 	},
 	"pg_cancel_backend(int4) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.signal(uint32(args[0].Int()), false)
@@ -132,6 +148,22 @@ var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (typ
 	},
 	"pg_conf_load_time() returns timestamptz":        (*Session).startTime,
 	"pg_postmaster_start_time() returns timestamptz": (*Session).startTime,
+}
+
+// addressOf returns the IP address of one end of a connection, or NULL if the connection does not use TCP.
+func addressOf(end string) (types.Datum, error) {
+	if a, err := netip.ParseAddrPort(end); err == nil {
+		return types.ParseText(types.Inet, a.Addr().WithZone("").String(), types.DefaultSettings())
+	}
+	return types.Null, nil
+}
+
+// portOf is like addressOf for the port.
+func portOf(end string) types.Datum {
+	if a, err := netip.ParseAddrPort(end); err == nil {
+		return types.NewInt(int64(a.Port()))
+	}
+	return types.Null
 }
 
 func (s *Session) startTime(*expr.EvalContext, []types.Datum) (types.Datum, error) {

@@ -105,6 +105,9 @@ func (r *Recorder) BeginObserved(now time.Time) {
 	}
 }
 
+// Text returns the statements of the present message, without secrets.
+func (r *Recorder) Text() string { return hideSecrets(r.handling.text) }
+
 // EndMessage logs the duration of the message, if it has succeeded.
 func (r *Recorder) EndMessage() {
 	r.unwatchLocks()

@@ -126,3 +126,6 @@ func (c *Plan) Count(r *observe.Recorder, counter *observe.Counter, tag session.
 	}
 	r.Count(counter, c.Plan, c.Choice(), 1+c.epoch, tag, took)
 }
+
+// Role returns the role whose privileges and policies the plan uses.
+func (c *Plan) Role() catalog.ID { return c.user }

@@ -103,7 +103,8 @@ func (pl *Planner) ResolveType(n *ast.TypeName) (*types.T, error) {
 // Fresh reports whether a plan is still valid. This costs a few atomic loads.
 func (pl *Planner) Fresh(c *Plan) bool {
 	if c.private || !pl.state.FastPaths() || c.user != pl.state.UserID || c.noRowSecurity != pl.state.Vars.NoRowSecurity ||
-		c.replica != pl.state.Vars.Planner.Replica || c.tempSchema != pl.state.Temp.Schema || !pl.unaffected(c) {
+		c.replica != pl.state.Vars.Planner.Replica || c.tempSchema != pl.state.Temp.Schema || !pl.unaffected(c) ||
+		!c.literals.BodiesAgree(&pl.state.Vars.Conversion) {
 		return false
 	}
 	if c.Plan.Fit.Sketch && c.Shared == nil && (c.outgrown.Load() || pl.forcesGeneric()) {

@@ -327,6 +327,7 @@ func (g *Gateway) revoke(grant *txn.Grant, r *reply) error {
 	}
 	memo, ok, err := grant.Revoke(ctx, t)
 	if err != nil {
+		g.Executor.ForgetSequences() // the statement may have committed, so currval must not return the number of an earlier row
 		return err
 	}
 	if !ok {

@@ -16,7 +16,8 @@ type Setting struct{ Name, Value string }
 // Args are the parameters of a new connection.
 type Args struct {
 	User, Database string
-	RemoteAddr     string
+	// RemoteAddr is the client's end of the connection, and LocalAddr the server's.
+	RemoteAddr, LocalAddr string
 	// SystemUser is the method of authentication and the identity that it has proved, such as "scram-sha-256:ann". It is empty if
 	// the client was trusted.
 	SystemUser string

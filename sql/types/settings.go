@@ -77,11 +77,13 @@ type Literals struct {
 	dateInput
 	// labels has the enum labels that input has found, with their Order. Input also looks up unknown labels in it.
 	labels map[labelOf]int64
+	// bodies has the settings with which the bodies of inlined functions were read. It is nil if there are none.
+	bodies *dateInput
 }
 
 // NewLiterals returns a copy of earlier, or the present settings if that is nil.
 func NewLiterals(s *Settings, earlier *Literals) *Literals {
-	l := &Literals{dateInputOf(s), map[labelOf]int64{}}
+	l := &Literals{dateInput: dateInputOf(s), labels: map[labelOf]int64{}}
 	if earlier != nil {
 		l.dateInput = earlier.dateInput
 		maps.Copy(l.labels, earlier.labels)
@@ -92,10 +94,20 @@ func NewLiterals(s *Settings, earlier *Literals) *Literals {
 // HasLabels reports whether a literal contains the label of an enum.
 func (l *Literals) HasLabels() bool { return len(l.labels) > 0 }
 
-// Agrees reports whether s gives dates and times the same values as l.
-func (l *Literals) Agrees(s *Settings) bool {
-	return l.order == s.DateOrder && l.intervals == s.IntervalStyle && l.location.String() == s.Location.String()
+// EnterBody reads literals with the present settings until leave is called. The body of an inlined function needs this, because a
+// call would not use the settings of PREPARE either.
+func (s *Settings) EnterBody() (leave func()) {
+	l := s.Literals
+	if l == nil {
+		return func() {}
+	}
+	outer, present := l.dateInput, dateInputOf(s)
+	l.dateInput, l.bodies = present, &present
+	return func() { l.dateInput = outer }
 }
+
+// BodiesAgree reports whether s gives the literals of inlined functions the values that they have got.
+func (l *Literals) BodiesAgree(s *Settings) bool { return l.bodies == nil || l.bodies.Agrees(s) }
 
 // dateInput has the settings for the input of dates and times.
 type dateInput struct {
@@ -105,6 +117,11 @@ type dateInput struct {
 }
 
 func dateInputOf(s *Settings) dateInput { return dateInput{s.Location, s.DateOrder, s.IntervalStyle} }
+
+// Agrees reports whether s gives dates and times the same values as d.
+func (d dateInput) Agrees(s *Settings) bool {
+	return d.order == s.DateOrder && d.intervals == s.IntervalStyle && d.location.String() == s.Location.String()
+}
 
 func (d dateInput) applyTo(s *Settings) {
 	s.Location, s.DateOrder, s.IntervalStyle = d.location, d.order, d.intervals

@@ -92,8 +92,8 @@ func appendTid(dst []byte, d Datum) []byte {
 func parseTid(text string) (Datum, error) {
 	s := strings.TrimSuffix(strings.TrimPrefix(trimSpace(text), "("), ")")
 	block, place, _ := strings.Cut(s, ",")
-	b, ok1 := parseNatural(block)
-	p, ok2 := parseNatural(place)
+	b, ok1 := parseNatural(trimSpace(block))
+	p, ok2 := parseNatural(trimSpace(place))
 	if !ok1 || !ok2 || p.BitLen() > tidPlaceBits {
 		return Null, errInvalidInput("tid", text)
 	}

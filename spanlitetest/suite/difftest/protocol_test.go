@@ -137,6 +137,19 @@ func TestCommitBetweenBindAndExecute(t *testing.T) {
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
 }
 
+// TestRoleBetweenBindAndExecute shows that a write has the privileges of its Execute, and a query those of its Bind.
+func TestRoleBetweenBindAndExecute(t *testing.T) {
+	p := newPair(t, "bound_role")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("bound_role")), newPeer(t, p.spanlite, shared.spanlite("bound_role"))
+	for _, text := range []string{"update t set n = 1", "delete from t where id = 2 returning n", "select n from t", "select n from t for update"} {
+		steps := []protocolStep{
+			send(&pgproto3.Query{String: "begin"}), bindPortal(text), send(&pgproto3.Query{String: "set local role pg_monitor"}),
+			send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: "rollback"}),
+		}
+		require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)), text)
+	}
+}
+
 // bindPortal binds a query to the portal p.
 func bindPortal(query string) protocolStep {
 	return send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{})

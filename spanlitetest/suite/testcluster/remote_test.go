@@ -274,6 +274,21 @@ func TestCurrvalAfterFailure(t *testing.T) {
 	})
 }
 
+// TestCurrvalAfterLostAnswer checks that currval fails if the session cannot know the numbers of a statement that may have committed.
+func TestCurrvalAfterLostAnswer(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE a (k int PRIMARY KEY, n serial); INSERT INTO a VALUES (1)", nil)
+		exec(t, s, "SET statement_timeout = 500")
+		c.Net.SetDelay(2*time.Millisecond, 0)
+		time.AfterFunc(3*time.Millisecond, func() { c.Partition(1) })
+		_, err := s.Exec(t.Context(), "INSERT INTO a VALUES (2)")
+		require.Equal(t, "40003", SQLState(err))
+		c.Heal()
+		_, err = s.Exec(t.Context(), "SET statement_timeout = 0; SELECT currval('a_n_seq')")
+		require.Equal(t, "55000", SQLState(err))
+	})
+}
+
 // TestRowsMoved checks the count of EXPLAIN ANALYZE for scans with pushdown.
 func TestRowsMoved(t *testing.T) {
 	Simulate(t, func(t *testing.T) {

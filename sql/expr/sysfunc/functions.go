@@ -290,10 +290,6 @@ var setFunctions = map[string]func(*call) ([]types.Row, error){
 // refused has the signatures of functions that return the error 0A000 when they are called. They can be parsed and bound, so that
 // tools can explain queries that contain them.
 var refused = []string{
-	"inet_client_addr() nullable returns inet",
-	"inet_client_port() nullable returns int4",
-	"inet_server_addr() nullable returns inet",
-	"inet_server_port() nullable returns int4",
 	"pg_collation_actual_version(oid) volatile returns text",
 	"pg_database_collation_actual_version(oid) volatile returns text",
 	"pg_jit_available() volatile returns bool",

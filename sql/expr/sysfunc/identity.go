@@ -32,6 +32,7 @@ var objectClasses = map[string]objectClass{
 	"pg_amop":                  {kind: "operator of access method"},
 	"pg_amproc":                {kind: "function of access method"},
 	"pg_attrdef":               {kind: "default value", of: "adrelid"},
+	"pg_auth_members":          {kind: "role membership"},
 	"pg_authid":                {kind: "role", name: "rolname", unique: true},
 	"pg_cast":                  {kind: "cast"},
 	"pg_class":                 {kind: "relation", name: "relname", schema: "relnamespace", unique: true},
@@ -251,6 +252,11 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 		err = c.identifyPublished(&o, "pg_class", r.id("prrelid"), r.id("prpubid"))
 	case "pg_publication_namespace":
 		err = c.identifyPublished(&o, "pg_namespace", r.id("pnnspid"), r.id("pnpubid"))
+	case "pg_auth_members":
+		member, _ := c.names().RegName(types.Regrole, r.get("member").OID())
+		role, _ := c.names().RegName(types.Regrole, r.get("roleid").OID())
+		o.text = "membership of role " + member + " in role " + role
+		o.description = o.text
 	case "pg_default_acl":
 		c.identifyDefaultACL(&o, r)
 	}

@@ -25,7 +25,7 @@ func (b *binder) checkTids(x expr.Expr) error {
 	var operands []*expr.Expr
 	switch e := x.(type) {
 	case *expr.Call:
-		if isTidEquality(e.Op) || isTidTest(e) {
+		if isTidEquality(e.Op) || combinesTids(e) {
 			operands = []*expr.Expr{&e.Args[0], &e.Args[1]}
 		}
 	case *expr.ScalarArray:
@@ -51,7 +51,7 @@ func (b *binder) checkTids(x expr.Expr) error {
 			}
 		}
 	case *expr.Cast: // (ctid::text::point)[0] is the usual way to get the page
-		if text, ok := e.Arg.(*expr.Cast); ok && e.T.OID == types.Point.OID && b.isCtid(text.Arg) {
+		if text, ok := e.Arg.(*expr.Cast); ok && e.T.OID == types.Point.OID && text.Arg.Type().OID == types.OIDTid && b.readsCtid() {
 			return types.NoPagesError()
 		}
 	}
@@ -81,10 +81,13 @@ func (b *binder) readsCtid() bool {
 	return slices.ContainsFunc(b.md.Columns, func(c plan.Column) bool { return c.IsCtid })
 }
 
-// isTidTest reports whether c is a built-in test of two tids that is called by the name of its function, such as tideq.
-func isTidTest(c *expr.Call) bool {
-	return c.Op == nil && c.Fn.Routine == nil && len(c.Args) == 2 && c.Type().OID == types.OIDBool &&
-		c.Args[0].Type().OID == types.OIDTid && c.Args[1].Type().OID == types.OIDTid
+// combinesTids reports whether c is a built-in function of two tids or arrays of them, such as tideq, array_position or &&.
+func combinesTids(c *expr.Call) bool {
+	hasTids := func(x expr.Expr) bool {
+		t := x.Type()
+		return t.OID == types.OIDTid && c.Op == nil || t.IsArray() && t.Elem.OID == types.OIDTid
+	}
+	return len(c.Args) >= 2 && hasTids(c.Args[0]) && hasTids(c.Args[1]) && c.Fn.Routine == nil
 }
 
 func isTidEquality(op *expr.Operator) bool {

@@ -82,6 +82,7 @@ func (x inliner) expression() expr.Expr {
 	in := newBinder(b.ctx, &pc)
 	in.expanding, in.expansions = slices.Clone(b.expanding), b.expansions
 	defer in.expand(f.ID)()
+	defer b.s.EnterBody()()
 	_, pop := in.push()
 	defer pop()
 	in.level.clause = inDefault
@@ -118,6 +119,8 @@ func (x inliner) expression() expr.Expr {
 	for i, a := range c.Args {
 		switch {
 		case uses[i] == 1:
+		case uses[i] == 0 && len(plan.UsedBy(a)) > 0: // the check of GROUP BY must see these columns
+			ok = false
 		case f.Strict && uses[i] == 0, expr.Has(a, expr.Immovable), uses[i] > 1 && sizeOf(a) > inlineArgMax:
 			ok = false
 		}
@@ -161,6 +164,7 @@ func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
 			args[i] = &expr.Cast{Arg: a, T: argTypes[i], Implicit: true}
 		}
 	}
+	defer b.s.EnterBody()()
 	pc := RoutineContext(b.pc, f, argTypes)
 	if q == nil || !x.isPlainQuery(*pc, q, cols) {
 		return scan, nil

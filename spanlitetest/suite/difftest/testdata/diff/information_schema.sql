@@ -96,6 +96,9 @@ create view stored as select sequence_name::text, s from information_schema.sequ
 select sequence_name, (s).increment::text from stored;
 select count(*) from information_schema.routines where routine_schema = 'pg_catalog' and routine_name = 'lower';
 select ssl from pg_stat_ssl where pid = pg_backend_pid();
+select inet_client_addr() is not distinct from client_addr, coalesce(inet_client_port(), -1) = client_port,
+  inet_server_addr() is not distinct from client_addr, coalesce(inet_server_port() <> client_port, client_addr is null)
+  from pg_stat_activity where pid = pg_backend_pid();
 -- @differs the relation describes PostgreSQL, so it is refused
 select count(*) > 0 from information_schema.sql_features;
 reassign owned by usage_reader to current_user;

@@ -65,3 +65,9 @@ select * from rolled(1, 1) order by p;
 create function grown(x varchar) returns setof varchar stable language sql as
   $$ with recursive w (n) as (select x union all select (n || 'a')::varchar from w where length(n) < 4) select n from w $$;
 select g from plain, grown(name) g where id = 1 order by 1;
+
+-- An argument must be grouped, even if the function does not use it.
+create function first_of(a int, b int) returns int immutable language sql as 'select a';
+select first_of(a, b) from (values (1, 2), (1, 3)) v (a, b) group by a;
+select first_of(a, b) from (values (1, 2), (1, 3)) v (a, b) group by first_of(a, b);
+select first_of(a, max(b)) from (values (1, 2), (1, 3)) v (a, b) group by a;

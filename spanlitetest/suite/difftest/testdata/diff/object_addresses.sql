@@ -103,3 +103,8 @@ select pg_get_object_address('statistics object', '{none}', '{}');
 drop owned by oa_user;
 drop schema oa cascade;
 drop role oa_user;
+
+-- A membership is an object.
+select * from pg_identify_object('pg_auth_members'::regclass, 0, 0);
+select pg_describe_object('pg_auth_members'::regclass, oid, 0) from pg_auth_members
+  where member = 'pg_monitor'::regrole and roleid = 'pg_read_all_stats'::regrole;

@@ -13,3 +13,13 @@ execute early(null);
 execute noon(1);
 alter table reading add note text;
 execute early(null);
+
+-- The literals of an inlined function do not keep the settings of PREPARE.
+reset all;
+create function first_day() returns date stable language sql as $$ select date '01/02/2020' $$;
+create function first_days() returns setof date stable language sql as $$ select date '01/02/2020' $$;
+prepare inlined as select first_day(), date '01/02/2020';
+prepare inlined_table(int) as select d + $1, date '01/02/2020' from first_days() d;
+set datestyle = dmy;
+execute inlined;
+execute inlined_table(0);

@@ -130,3 +130,6 @@ select attname, format('%s', attmissingval) from pg_attribute where attrelid = '
 reset datestyle;
 set application_name = 'café';
 show application_name;
+
+-- Spaces may precede the numbers of a tid.
+select '( 3, 1)'::tid;

@@ -40,3 +40,11 @@ begin
 end $$;
 create trigger qualify before insert on qualified for each row execute function qualify();
 insert into qualified values (1) returning *;
+
+-- An audit trigger can record the text of the client's statement.
+create table audited (id int primary key, query text);
+create function note_query() returns trigger language plpgsql as $$ begin new.query := current_query(); return new; end $$;
+create trigger note_query before insert on audited for each row execute function note_query();
+insert into audited values (1);
+insert into audited values (2);
+select id, rtrim(query, ';') from audited order by id;
