@@ -1,4 +1,5 @@
 -- A statement does not see its own writes, but its triggers and volatile functions see each of them at once.
+-- @separate the repetition of a query that writes changes later answers
 create table o (id int primary key, e int unique, pad text);
 create function add_row(int, int) returns int language plpgsql as 'begin insert into o values ($1, $2); return $1; end';
 create function set_e(int, int) returns int language plpgsql as 'begin update o set e = $2 where id = $1; return $1; end';
