@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -87,13 +88,21 @@ func testRandomKills(t *testing.T, seed uint64) {
 // rotateKey adds a store key. Encrypted nodes adopt it at once, and the others at their next start.
 func (c *cluster) rotateKey() {
 	file := filepath.Join(c.dir, "store.key")
+	keyFlag := "--encryption-key-file=" + file
 	earlier, err := os.ReadFile(file)
 	if err != nil {
-		c.flags = append(c.flags, "--encryption-key-file="+file)
+		c.flags = append(c.flags, keyFlag)
 	}
+	plain := len(slices.DeleteFunc(slices.Clone(c.nodes), func(p *process) bool { return slices.Contains(p.cmd.Args, keyFlag) }))
 	require.NoError(c.t, os.WriteFile(file, fmt.Appendf(nil, "%x\n%s", encryption.NewKey(), earlier), 0o600))
 	c.eventually(patience, "rotation", func() error {
 		_, err := c.admin(c.nodes[0], "encryption", "rotate")
+		if err != nil { // the error has a line for each node that has not rotated
+			text := strings.TrimSpace(err.Error())
+			if strings.Count(text, "the store is plain") == plain && strings.Count(text, "\n")+1 == plain {
+				return nil
+			}
+		}
 		return err
 	})
 }
