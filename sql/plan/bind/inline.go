@@ -51,6 +51,19 @@ func (x inliner) body() *ast.Select {
 	return nil
 }
 
+// mayBeGrouped reports whether the call is in GROUP BY, or in a clause that is checked against it.
+func (x inliner) mayBeGrouped() bool {
+	if x.b.pc.Purpose == Define { // its select list has the expressions of a table
+		return false
+	}
+	for l := x.b.level; l != nil; l = l.parent {
+		if l.clause.permits&aggregateCalls != 0 || l.clause.name == inGroupBy.name {
+			return true
+		}
+	}
+	return false
+}
+
 // expression returns the body of a function as an expression if the body is a simple SELECT expression, else nil. It follows
 // PostgreSQL's inline_function: inlining must not change how often an argument is evaluated, or the volatility of the expression.
 func (x inliner) expression() expr.Expr {
@@ -119,7 +132,7 @@ func (x inliner) expression() expr.Expr {
 	for i, a := range c.Args {
 		switch {
 		case uses[i] == 1:
-		case uses[i] == 0 && len(plan.UsedBy(a)) > 0: // the check of GROUP BY must see these columns
+		case uses[i] == 0 && len(plan.UsedBy(a)) > 0 && x.mayBeGrouped(): // the check of GROUP BY must see these columns
 			ok = false
 		case f.Strict && uses[i] == 0, expr.Has(a, expr.Immovable), uses[i] > 1 && sizeOf(a) > inlineArgMax:
 			ok = false
