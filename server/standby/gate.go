@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/branch"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -34,6 +35,7 @@ func (g *gate) Send(ctx context.Context, b *kv.Batch) error {
 		writable := g.n.writable(s)
 		switch {
 		case writable && (s.Partner == "" || g.n.cfg.Clock.Physical()-g.n.asked.Load() < askedAgeMax.Microseconds()):
+			limitBackdating(b, s.Origin.Since)
 			return g.Sender.Send(ctx, b)
 		case ctx.Value(passKey{}) != nil, ctx.Value(lease.WritesKey{}) != true && !slices.ContainsFunc(b.Ops, writesData):
 			return g.Sender.Send(ctx, b)
@@ -64,3 +66,12 @@ func writesData(o kv.Op) bool {
 
 // copied reports whether a standby gets the values of a key from its primary.
 func copied(key keys.Key) bool { return backupjob.BelongsInBackup(key, nil) }
+
+// limitBackdating keeps the counters of a batch above the promotion. The old primary copies only the later versions.
+func limitBackdating(b *kv.Batch, promotion hlc.Timestamp) {
+	for i := 0; b.Txn == nil && i < len(b.Ops); i++ {
+		if o := &b.Ops[i]; o.Kind == kv.OpIncrement && o.RefreshFrom != 0 {
+			o.RefreshFrom = max(o.RefreshFrom, promotion.Next())
+		}
+	}
+}

@@ -267,7 +267,8 @@ func (l *standbyLoad) start(seed uint64) (stop func()) {
 // transfer keeps the sum of all balances and amounts at zero.
 func (l *standbyLoad) transfer(rng *rand.Rand, s *standbySite, node int) {
 	n, token := s.Node(node), fmt.Sprint(rng.Int64())
-	_, err := s.try(l.t.Context(), node, "defaultdb",
+	level := []string{"read committed", "repeatable read", "serializable"}[rng.IntN(3)]
+	_, err := s.try(l.t.Context(), node, "defaultdb", "SET default_transaction_isolation = '"+level+"'",
 		fmt.Sprintf("UPDATE account SET balance = balance - 1 WHERE id = %d; INSERT INTO transfer (token, amount) VALUES (%s, 1)", rng.IntN(20), token))
 	assert.NotEqual(l.t, "23505", SQLState(err), "the sequence is behind its table")
 	if err == nil && n != nil {
@@ -365,6 +366,32 @@ func TestStandby(t *testing.T) {
 		})
 		soak.Count(t, int(reads), "reads")
 	})
+}
+
+// TestStandbyKeepsCounters draws numbers directly after each promotion. SERIALIZABLE stores its counters in the past, where the old
+// primary must not miss them. It would use the hidden ID of a row again, and so overwrite this row.
+func TestStandbyKeepsCounters(t *testing.T) {
+	for _, force := range []bool{false, true} {
+		Simulate(t, func(t *testing.T) {
+			a, b := newStandbyPair(t, 2, 1, 1)
+			a.run("defaultdb", "CREATE TABLE keyless (n serial)", "INSERT INTO keyless DEFAULT VALUES")
+			require.NoError(t, b.follow(standby.FollowRequest{}))
+			for range 3 {
+				b.catchUp()
+				b.catchUp() // the last version of each counter is now below the standby's timestamp
+				_, err := b.admin(1).Promote(b.ctx(), force)
+				require.NoError(t, err)
+				b.run("defaultdb", "BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO keyless DEFAULT VALUES; COMMIT")
+				if force {
+					a.await(func(s standby.Status) bool { return s.Role == standby.Fenced })
+					require.NoError(t, a.follow(standby.FollowRequest{Discard: true}))
+				}
+				a, b = b, a
+			}
+			b.catchUp()
+			assert.Equal(t, []string{"4|4"}, a.run("defaultdb", "SELECT count(*), count(DISTINCT n) FROM keyless"), "force: %v", force)
+		})
+	}
 }
 
 // switchRoles plans a switch, which a crash may prevent. It returns the primary and the standby.
