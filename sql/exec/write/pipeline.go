@@ -153,6 +153,11 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 	if ok, err = p.beforeRow(c, catalog.TriggerDelete); !ok {
 		return false, err
 	}
+	if p.writtenByFunction(c.key) { // the error of the delete comes before those of the insert
+		if err := p.checkOld(c); err != nil {
+			return false, err
+		}
+	}
 	if ok, err = p.beforeInsert(c); ok || err != nil {
 		return ok, err
 	}

@@ -192,3 +192,13 @@ do 'begin insert into o_supplies values (3); insert into o_waits values (8); end
 create table o_later (id int primary key, a int unique initially deferred);
 create constraint trigger o_delete after insert on o_supplies initially deferred for each row when (new.id = 4) execute function run('delete from o_later where id = 1');
 do 'begin insert into o_later values (1, 1), (2, 1); insert into o_supplies values (4); update o_later set id = 3 where id = 2; end';
+
+-- A move fails in its delete before its new row is routed or checked.
+create table o_moves (id int, a int check (a >= 0)) partition by list (id);
+create table o_moves1 partition of o_moves for values in (1);
+create table o_moves2 partition of o_moves for values in (2);
+insert into o_moves values (1, 0);
+create trigger o_touch before update on o_moves for each row execute function run('update o_moves set a = a + 1');
+update o_moves set id = 3;
+update o_moves set id = 2, a = -1;
+update o_moves set id = 2;
