@@ -12,16 +12,16 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// This file implements pg_current_xact_id, pg_xact_status, pg_current_snapshot and their older names, on top of txn.Number.
+// This file implements txid_current, pg_xact_status, pg_current_snapshot and their older names, on top of txn.Number.
 
-// currentTransaction implements pg_current_xact_id.
+// currentTransaction implements txid_current.
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
 	number := s.State.EnsureTxn().Announce()
 	s.State.Txn.Numbers.Asked = true
 	return types.NewInt(int64(number)), nil
 }
 
-// assignedTransaction implements pg_current_xact_id_if_assigned. It returns NULL unless the transaction has written something or
+// assignedTransaction implements txid_current_if_assigned. It returns NULL unless the transaction has written something or
 // has asked for its number.
 func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {
 	if t := s.State.EnsureTxn(); !t.HasWrites() && !t.WroteTemporary() && !s.State.Txn.Numbers.Asked {
@@ -30,7 +30,7 @@ func (s *Session) assignedTransaction(*expr.EvalContext, []types.Datum) (types.D
 	return s.currentTransaction(nil, nil)
 }
 
-// transactionStatus implements pg_xact_status. It returns NULL if the transaction is forgotten.
+// transactionStatus implements txid_status. It returns NULL if the transaction is forgotten.
 func (s *Session) transactionStatus(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 	number, db := txn.Number(args[0].Int()), s.State.Node.DB
 	switch {
@@ -120,4 +120,20 @@ func (node *Node) leftByCrash(ctx context.Context, p *catalog.Prepared) (bool, e
 	}
 	now, err := node.PreparedNamed(ctx, p.GID)
 	return now != nil && now.ID == p.ID && !p.Stands(nil), err
+}
+
+// xid8Status implements pg_xact_status.
+func (s *Session) xid8Status(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	return s.transactionStatus(ec, []types.Datum{types.NewInt(int64(args[0].Uint64()))})
+}
+
+// asXid8 converts the result of f from bigint to xid8.
+func asXid8[F func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error)](f F) F {
+	return func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		d, err := f(s, ec, args)
+		if d.IsNull() {
+			return d, err
+		}
+		return types.NewUint64(uint64(d.Int())), err
+	}
 }

@@ -42,7 +42,9 @@ func appendScalarBinary(dst []byte, t *T, d Datum) []byte {
 		return be.AppendUint16(dst, uint16(d.Int()))
 	case OIDInt4, OIDDate, OIDOid, OIDXid, OIDCid:
 		return be.AppendUint32(dst, uint32(d.Int()))
-	case OIDInt8, OIDTime, OIDTimestamp, OIDTimestampTZ, OIDPgLSN, OIDXid8, OIDMoney:
+	case OIDPgLSN, OIDXid8:
+		return be.AppendUint64(dst, d.Uint64())
+	case OIDInt8, OIDTime, OIDTimestamp, OIDTimestampTZ, OIDMoney:
 		return be.AppendUint64(dst, uint64(d.Int()))
 	case OIDFloat4:
 		return be.AppendUint32(dst, math.Float32bits(float32(d.Float())))
@@ -380,7 +382,9 @@ func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return NewInt(d), nil
 	case OIDOid, OIDXid, OIDCid:
 		return NewInt(int64(be.Uint32(buf))), nil
-	case OIDInt8, OIDPgLSN, OIDXid8, OIDMoney:
+	case OIDPgLSN, OIDXid8:
+		return NewUint64(be.Uint64(buf)), nil
+	case OIDInt8, OIDMoney:
 		return NewInt(int64(be.Uint64(buf))), nil
 	case OIDTime:
 		us := int64(be.Uint64(buf))

@@ -329,3 +329,9 @@ func (d Datum) External() *External {
 	d.fam.expect(FamExternal)
 	return (*External)(d.p)
 }
+
+// NewUint64 returns a value of pg_lsn or xid8. It inverts the highest bit, so that these values have the order of signed integers.
+func NewUint64(n uint64) Datum { return NewInt(int64(n ^ 1<<63)) }
+
+// Uint64 is the inverse of NewUint64. d must not be NULL.
+func (d Datum) Uint64() uint64 { return uint64(d.Int()) ^ 1<<63 }

@@ -17,7 +17,7 @@
 //	FamInt       int2, int4, int8, oid and the reg* types (zero-extended), "char",
 //	             date (days since 2000-01-01), time (microseconds), timestamp and
 //	             timestamptz (microseconds since 2000-01-01 UTC), enum (the label's
-//	             Order), pg_lsn, xid, money (cents)
+//	             Order), xid, money (cents), pg_lsn and xid8 (see NewUint64)
 //	FamFloat     float4 (held as the float64 of equal value), float8
 //	FamNumeric   int64 coefficient and scale, or *apd.Decimal when that overflows
 //	FamString    text, varchar, name, unknown, bytea, uuid, json, jsonpath, macaddr, and bit strings as

@@ -69,9 +69,9 @@ func parseUnsigned(t *T, text string) (Datum, error) {
 	case err != nil, t.Len == 4 && n != uint64(uint32(n)) && n != uint64(int32(n)):
 		return Null, sqlstate.New(sqlstate.NumericOutOfRange, "value \"%s\" is out of range for type %s", text, t.Name)
 	case t.Len == 4:
-		n = uint64(uint32(n))
+		return NewInt(int64(uint32(n))), nil
 	}
-	return NewInt(int64(n)), nil
+	return NewUint64(n), nil
 }
 
 func cutSign(s string) (rest string, negative bool) {

@@ -24,6 +24,9 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 				}
 			}
 		}
+		if t.OID == OIDPgLSN || t.OID == OIDXid8 {
+			return hashInt8(int64(d.Uint64()), seed)
+		}
 		if t.Len == 8 {
 			return hashInt8(d.Int(), seed)
 		}

@@ -28,7 +28,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case OIDInt2, OIDInt4, OIDInt8, OIDOid, OIDXid, OIDCid:
 		return strconv.AppendInt(dst, d.Int(), 10)
 	case OIDXid8:
-		return strconv.AppendUint(dst, uint64(d.Int()), 10)
+		return strconv.AppendUint(dst, d.Uint64(), 10)
 	case OIDFloat4:
 		return AppendFloat(dst, d.Float(), 32, s.ExtraFloatDigits)
 	case OIDFloat8:
@@ -68,8 +68,8 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 		return appendCharType(dst, byte(d.Int()))
 	case OIDPgLSN:
 		start := len(dst)
-		dst = strconv.AppendUint(dst, uint64(d.Int())>>32, 16)
-		dst = strconv.AppendUint(append(dst, '/'), uint64(d.Int())&0xffffffff, 16)
+		dst = strconv.AppendUint(dst, d.Uint64()>>32, 16)
+		dst = strconv.AppendUint(append(dst, '/'), d.Uint64()&0xffffffff, 16)
 		return upperHex(dst, start)
 	case OIDTid:
 		return appendTid(dst, d)
@@ -630,7 +630,7 @@ func parseLSN(text string) (Datum, error) {
 	if !ok || err1 != nil || err2 != nil {
 		return Null, errInvalidInput("pg_lsn", text)
 	}
-	return NewInt(int64(h<<32 | l)), nil
+	return NewUint64(h<<32 | l), nil
 }
 
 // isOperator reports whether t is regoper or regoperator. A minus is an operator, so their text for 0 is "0".

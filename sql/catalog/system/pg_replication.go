@@ -28,7 +28,7 @@ func lsnOrNull(position uint64) types.Datum {
 	if position == 0 {
 		return types.Null
 	}
-	return number(int64(position))
+	return types.NewUint64(position)
 }
 
 func pgReplicationSlots(r *reader) {

@@ -62,7 +62,7 @@ func eachSubscription(r *reader, f func(*catalog.Subscription, *Subscription)) {
 func pgSubscription(r *reader) {
 	eachSubscription(r, func(sub *catalog.Subscription, s *Subscription) {
 		pgSubscriptionRow{
-			subname: text(sub.Name), oid: oid(sub.ID), subdbid: oid(sub.Database), subskiplsn: number(int64(s.Skip)),
+			subname: text(sub.Name), oid: oid(sub.ID), subdbid: oid(sub.Database), subskiplsn: types.NewUint64(uint64(s.Skip)),
 			subowner: oid(sub.OwnerID()), subenabled: boolean(s.Enabled), subbinary: boolean(s.Binary),
 			substream: char(cmp.Or(s.Streaming, 'f')), subpasswordrequired: types.True, suborigin: text("any"),
 			subtwophasestate: char('d'), subdisableonerr: boolean(s.DisableOnError), subconninfo: text(s.Connection),
@@ -80,8 +80,8 @@ func pgStatSubscription(r *reader) {
 		}
 		row.pid = number(int64(s.PID))
 		if s.Applied != 0 {
-			row.receivedLsn = number(int64(s.Applied))
-			row.latestEndLsn = number(int64(s.Applied))
+			row.receivedLsn = types.NewUint64(uint64(s.Applied))
+			row.latestEndLsn = types.NewUint64(uint64(s.Applied))
 		}
 		row.lastMsgSendTime = timestamp(s.Sent)
 		row.lastMsgReceiptTime = timestamp(s.Received)
@@ -118,7 +118,7 @@ func pgSubscriptionRel(r *reader) {
 				row.srsubstate = char('r')
 			}
 			if t.Since != 0 {
-				row.srsublsn = number(int64(t.Since))
+				row.srsublsn = types.NewUint64(uint64(t.Since))
 			}
 			row.emit(r)
 		}

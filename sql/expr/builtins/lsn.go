@@ -9,7 +9,7 @@ import (
 )
 
 // numericOfLSN returns a position in the log as a number.
-func numericOfLSN(d datum) types.Numeric { return types.NumericFromInt128(0, uint64(d.Int())) }
+func numericOfLSN(d datum) types.Numeric { return types.NumericFromInt128(0, d.Uint64()) }
 
 // lsnOfNumeric returns the position in the log with a number, which it rounds. verb describes the operation in error messages.
 func lsnOfNumeric(v types.Numeric, verb string) (datum, error) {
@@ -23,7 +23,7 @@ func lsnOfNumeric(v types.Numeric, verb string) (datum, error) {
 	if !ok || !n.IsUint64() {
 		return null, errArgument("pg_lsn out of range")
 	}
-	return types.NewInt(int64(n.Uint64())), nil
+	return types.NewUint64(n.Uint64()), nil
 }
 
 func lsnFunctions() []*expr.Function {

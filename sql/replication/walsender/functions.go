@@ -43,7 +43,7 @@ var SetFunctions = map[string]setBody{
 	"pg_logical_slot_peek_binary_changes" + changesAsBytes: changesOfSlot(peeks, asBytes),
 }
 
-func lsnDatum(l slot.LSN) types.Datum { return types.NewInt(int64(l)) }
+func lsnDatum(l slot.LSN) types.Datum { return types.NewUint64(uint64(l)) }
 
 // currentLSN implements pg_current_wal_lsn. All commits that have ended lie before the result.
 func (w *Sender) currentLSN(*expr.EvalContext, []types.Datum) (types.Datum, error) {
@@ -107,10 +107,10 @@ func (w *Sender) advanceSlot(_ *expr.EvalContext, args []types.Datum) (types.Dat
 	if err := w.changeSlot(); err != nil {
 		return types.Null, err
 	}
-	if args[1].Int() == 0 {
+	if args[1].Uint64() == 0 {
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid target WAL LSN")
 	}
-	at, err := w.slots.Advance(w.state.Ctx, args[0].Str(), slot.LSN(args[1].Int()))
+	at, err := w.slots.Advance(w.state.Ctx, args[0].Str(), slot.LSN(args[1].Uint64()))
 	return slotRecord(args[0].Str(), "end_lsn", at), err
 }
 
@@ -169,7 +169,7 @@ func readOf(args []types.Datum) (*replication.Read, error) {
 	}
 	r := &replication.Read{Slot: args[0].Str()}
 	if !args[1].IsNull() {
-		r.UpTo = slot.LSN(args[1].Int())
+		r.UpTo = slot.LSN(args[1].Uint64())
 	}
 	if !args[2].IsNull() {
 		r.Count = args[2].Int()
