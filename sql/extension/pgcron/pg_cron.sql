@@ -36,7 +36,8 @@ ALTER TABLE cron.job_state ENABLE ROW LEVEL SECURITY;
 ALTER TABLE cron.scheduler ENABLE ROW LEVEL SECURITY;
 CREATE POLICY cron_job_policy ON cron.job USING (username = current_user AND NOT cron.is_orphan(jobid, username));
 CREATE POLICY cron_job_run_details_policy ON cron.job_run_details USING (username = current_user AND NOT cron.is_orphan(jobid, username));
-GRANT SELECT, INSERT, UPDATE, DELETE ON cron.job TO PUBLIC;
+-- With a jobid, an upsert could lock the job of another role.
+GRANT SELECT, INSERT (schedule, command, nodename, nodeport, database, username, active, jobname), UPDATE, DELETE ON cron.job TO PUBLIC;
 GRANT SELECT, DELETE ON cron.job_run_details TO PUBLIC;
 GRANT SELECT, USAGE ON cron.jobid_seq TO PUBLIC;
 GRANT SELECT ON cron.runid_seq TO PUBLIC;
@@ -54,7 +55,7 @@ BEGIN
     RAISE insufficient_privilege USING MESSAGE = 'must be superuser to change a job of another role, or the number of a job';
   ELSIF tg_op = 'INSERT' THEN
     IF new.jobid <> currval('cron.jobid_seq') THEN
-      RAISE insufficient_privilege USING MESSAGE = 'must be superuser to choose the number of a job';
+      RAISE insufficient_privilege USING MESSAGE = 'must be superuser to choose the number of a job, or to insert several jobs in one statement';
     ELSIF cron.has_too_many(new.username) THEN
       RAISE program_limit_exceeded USING MESSAGE = 'a role can have at most 1000 jobs';
     END IF;

@@ -129,6 +129,7 @@ func TestOtherRoles(t *testing.T) {
 	n.schedule("eve", "SET SESSION AUTHORIZATION root")
 	n.want("eve", "SELECT jobid FROM cron.job", "2")
 	n.want("eve", "SELECT cron.unschedule(1)", "XX000")
+	n.want("eve", "INSERT INTO cron.job VALUES (1, '@daily', '') ON CONFLICT (jobid) DO UPDATE SET active = false WHERE false", "42501")
 	n.want("root", "GRANT ALL ON cron.job, cron.job_run_details TO eve; ALTER ROLE eve BYPASSRLS", "")
 	for _, attack := range []string{
 		"SELECT cron.schedule_in_database('x', '@daily', '', 'app', 'root')", "SELECT cron.alter_job(2, username := 'root')", "SELECT cron.alter_job(1, command := '')",
