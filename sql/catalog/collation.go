@@ -73,6 +73,12 @@ func (c *Collation) Casing() (locale string, ok bool) {
 	return c.Locale, c.Provider == CollationICU
 }
 
+// OnlyASCII reports whether only ASCII characters are letters in the collation. The default collation knows all letters, whatever its
+// locale. c may be nil.
+func (c *Collation) OnlyASCII() bool {
+	return c != nil && c.ID != CollationIDDefault && (c.Ctype == "C" || c.Ctype == "POSIX" || c.Provider == CollationBuiltin && c.Locale == "C")
+}
+
 // HasOwnCases reports whether the collation pairs upper-case and lower-case letters in its own way, as Turkish does.
 func (c *Collation) HasOwnCases() bool {
 	return c.Provider == CollationICU && collate.HasOwnCases(c.Locale)

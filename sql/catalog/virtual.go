@@ -60,6 +60,8 @@ type VirtualEnv struct {
 	// Host provides information that the catalog does not have, such as settings, the state of the cluster and running sessions.
 	// Package system defines its interfaces.
 	Host any
+	// Hidden is a table that the relations omit, or 0.
+	Hidden ID
 }
 
 // DescKind returns KindVirtual.

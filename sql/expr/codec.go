@@ -22,6 +22,7 @@ import (
 //	is truth   13 truth flag argument  distinct   14 flag comparison
 //	in list    15 flags type values argument
 //	= any      16 flag op left right   array      17 type flag elements
+//	in ASCII   18 call
 //
 // Parameters, outer references and subqueries cannot be encoded. The sender replaces them by their values first. The other node has
 // neither the session nor its catalog. So functions that ask the session, and the names of objects (regclass, regconfig and the
@@ -44,6 +45,7 @@ const (
 	codeInList
 	codeScalarArray
 	codeArray
+	codeASCII
 )
 
 // Encoder appends encoded expressions to Buf. It clears OK if it reaches something that cannot be encoded.
@@ -161,6 +163,14 @@ func (w *Encoder) Call(c *Call) {
 	if c.Fn.AsksSession || c.Fn.Volatility == Volatile || c.Fn.Volatility == Stable && !c.Fn.SettingsOnly {
 		w.OK = false
 		return
+	}
+	if c.Fn.Variants.general != nil {
+		general := *c
+		general.Fn = c.Fn.Variants.general
+		if o := c.Op; o != nil {
+			general.Op = w.r.operator(o.Name, oidOf(o.Left), o.Right.OID)
+		}
+		w.Buf, c = append(w.Buf, codeASCII), &general
 	}
 	if c.Op != nil {
 		w.Buf = append(w.Buf, codeOperator)
@@ -430,6 +440,8 @@ func (d *Decoder) any() Expr {
 		return &Const{T: t, Value: d.datum(t)}
 	case codeColumn:
 		return &ColumnRef{T: d.Type(), Ordinal: d.Int()}
+	case codeASCII:
+		return d.Call().InASCII()
 	case codeOperator:
 		c := &Call{T: d.Type(), Op: d.op()}
 		c.Fn, c.Args = c.Op.Fn, d.Exprs()

@@ -123,6 +123,15 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 			}
 		}
 		return &Const{T: to, Value: d}, true, nil
+	case *Cast:
+		if e.Collation == 0 {
+			break
+		}
+		arg, ok, err := Coerce(s, e.Arg, to, context)
+		if !ok || err != nil || to.CollationOf() == 0 {
+			return arg, ok, err
+		}
+		return &Cast{Arg: arg, T: arg.Type(), Collation: e.Collation, Pos: e.Pos}, true, nil
 	case *Param:
 		if e.Literal {
 			return coerceLiteralParam(s, e, to, context)
@@ -281,6 +290,14 @@ func argumentOf(s *types.Settings, e Expr, to *types.T, clause string) (Expr, er
 		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "argument of %s must be type %s, not type %s", clause, to.Plain(), e.Type().Plain())
 	}
 	return c, nil
+}
+
+// CollatedAsText converts a literal with COLLATE to text, for a context that gives it no type. Other expressions stay as they are.
+func CollatedAsText(s *types.Settings, e Expr) Expr {
+	if c, ok := e.(*Cast); ok && c.Collation != 0 {
+		return ToKnown(s, e)
+	}
+	return e
 }
 
 // ToKnown converts an expression of unknown type to text, as for the output columns of a query.

@@ -121,6 +121,8 @@ type Cast struct {
 	fn       types.CastFunc // nil if only the type changes
 	explicit bool
 	large    bool // as in Call
+	// Pos is the position of a COLLATE clause plus one, or 0 if it is unknown.
+	Pos int32
 }
 
 // Case is CASE. The operand of a simple CASE is evaluated once. Its conditions compare a CaseOperand.

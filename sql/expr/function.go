@@ -29,6 +29,15 @@ const (
 	WindowFunction
 )
 
+// Variants are the functions that the binder calls in the place of a function in some contexts.
+type Variants struct {
+	// Identity is set only for nextval. It is the variant for defaults of identity columns, which needs no privilege on the
+	// sequence. It cannot be called by name.
+	Identity *Function
+	// ascii is the variant of WithASCII, or nil. In this variant, general is the original function.
+	ascii, general *Function
+}
+
 // Function is one overload of a function. It is immutable, so plans can share it.
 type Function struct {
 	OID      types.OID // OID in pg_proc, 0 if there is none
@@ -48,10 +57,8 @@ type Function struct {
 	RunsQueries bool
 	// Symbol is the name under which CREATE FUNCTION ... LANGUAGE c finds a function of an extension. A set-returning function with
 	// a Symbol must accept any columns in Call.T, and must compute all rows before it returns.
-	Symbol string
-	// Identity is set only for nextval. It is the variant for defaults of identity columns, which needs no privilege on the
-	// sequence. It cannot be called by name.
-	Identity *Function
+	Symbol   string
+	Variants Variants
 	// Routine is the descriptor of a user-defined function. It is nil for built-in functions.
 	Routine    any
 	Ret        *types.T      // declared result type

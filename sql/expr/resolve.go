@@ -654,7 +654,7 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 	for i, a := range args {
 		to := g.actual(c.args[i])
 		if to.OID == types.OIDAny {
-			coerced[i] = a
+			coerced[i] = CollatedAsText(s, a)
 			continue
 		}
 		e, err := castIn(s, a, to.WithTypmod(-1), types.CastImplicit)

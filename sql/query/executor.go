@@ -156,6 +156,9 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 		Role: ex.state.UserID, Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
 		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}
+	if st.Stable {
+		st.Virtual.Hidden = ex.newTable()
+	}
 	if ex.state.FastPaths() {
 		st.FastPaths = run.FastPaths{
 			PushDown: ex.state.Vars.PushDown, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
@@ -168,7 +171,20 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 // Context returns the context for a statement of the client. Each statement needs a new one, because suspended portals keep
 // theirs.
 func (ex *Executor) Context(params []types.Datum, mem *memory.Account) *exec.Context {
-	return new(ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), mem))
+	x := new(ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), mem))
+	x.Virtual.Hidden = ex.newTable()
+	return x
+}
+
+// newTable returns the table that CREATE TABLE AS fills, or 0. In PostgreSQL, the snapshot of the query is older than this table. So only
+// volatile functions find it in the catalogs.
+func (ex *Executor) newTable() catalog.ID {
+	if id := ex.state.Filling; id != 0 {
+		if t := ex.state.Txn.Catalog.Table(id); t != nil && !t.Materialized() {
+			return id
+		}
+	}
+	return 0
 }
 
 // nestedContext is like Context, but for a statement that runs during the evaluation of ec. It has its own parameters.

@@ -62,12 +62,17 @@ func errNoPages(d Datum) error {
 }
 
 // OrderTids is Compare for the operators < and >. It refuses to compare the ctid of a row with a position within the pages of a table.
-func OrderTids(a, b Datum) (int, error) {
+// (0,1) can only begin a range that includes it. holds says whether the operator is true for a result.
+func OrderTids(a, b Datum, holds func(int) bool) (int, error) {
 	switch x, y := tidKind(a), tidKind(b); {
 	case x == tidOfRow && y == tidOfPage:
 		return 0, errNoPages(b)
 	case x == tidOfPage && y == tidOfRow:
 		return 0, errNoPages(a)
+	case x == tidOfRow && y == tidBeforeAll && holds(1) != holds(0):
+		return 1, CheckRowTid(b)
+	case x == tidBeforeAll && y == tidOfRow && holds(-1) != holds(0):
+		return -1, CheckRowTid(a)
 	case x != y:
 		return cmp.Compare(x, y), nil
 	}

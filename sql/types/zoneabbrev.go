@@ -103,10 +103,24 @@ func localAbbrev(name string, s *Settings) (loc *time.Location, east int) {
 	return loc, east
 }
 
+const abbrevLenMax = 10
+
+// SessionAbbrev returns the meaning of an abbreviation in the session's time zone. It returns nil if the default meaning applies, or if
+// name is no abbreviation. UTC and GMT always have their default meaning.
+func SessionAbbrev(name string, s *Settings) *time.Location {
+	if s.Location == time.UTC || len(name) > abbrevLenMax || strings.EqualFold(name, "utc") || strings.EqualFold(name, "gmt") {
+		return nil
+	}
+	loc, _ := localAbbrev(strings.ToLower(name), s)
+	return loc
+}
+
 // CutZoneAbbrev removes the longest abbreviation of a time zone from the start of s. loc is that zone, or nil if s starts with none.
-func CutZoneAbbrev(s string) (loc *time.Location, rest string) {
-	const abbrevLenMax = 10
+func CutZoneAbbrev(s string, settings *Settings) (loc *time.Location, rest string) {
 	for n := min(len(s), abbrevLenMax); n > 0; n-- {
+		if loc := SessionAbbrev(s[:n], settings); loc != nil {
+			return loc, s[n:]
+		}
 		if loc, ok := abbrevZone(strings.ToLower(s[:n])); ok {
 			return loc, s[n:]
 		}

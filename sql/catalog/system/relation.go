@@ -304,10 +304,10 @@ func (r *reader) wantsNames(column string) (names []string, ok bool) {
 // database returns the ID of the session's database.
 func (r *reader) database() catalog.ID { return r.cat.Path.Database }
 
-// here reports whether an object belongs to the session's database, or to no database.
+// here reports whether an object belongs to the session's database, or to no database. It is false for the hidden table.
 func (r *reader) here(d catalog.Descriptor) bool {
-	db := d.Head().Database
-	return db == 0 || db == r.database()
+	h := d.Head()
+	return h.Database == 0 || h.Database == r.database() && h.ID != r.env.Hidden
 }
 
 // relations calls f for the relations that can match the look-up. idColumn and nameColumn are the columns with their OIDs and

@@ -72,7 +72,7 @@ func comparison(op expr.CompareOp, l, r *types.T) *expr.Operator {
 	f := fn2(op.String(), boolean, l, r, compareFn(op, l.Family))
 	if l.OID == types.OIDTid && op >= expr.CmpLT {
 		f.Fn2 = func(_ *ctx, a, b datum) (datum, error) {
-			c, err := types.OrderTids(a, b)
+			c, err := types.OrderTids(a, b, op.Holds)
 			return types.NewBool(op.Holds(c)), err
 		}
 	} else if l.Family == r.Family {

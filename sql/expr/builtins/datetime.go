@@ -13,7 +13,15 @@ import (
 
 // zoneNamed finds the time zone for AT TIME ZONE and similar functions. A bare offset is west of Greenwich, as in a POSIX zone
 // name.
-func zoneNamed(name string) (*time.Location, error) {
+//
+// These functions are immutable, and each session must compute the same index entries with them. So zoneNamed refuses an abbreviation
+// whose meaning depends on the session.
+func zoneNamed(ec *ctx, name string) (*time.Location, error) {
+	if types.SessionAbbrev(name, ec.Settings) != nil {
+		return nil, sqlstate.Unsupported("the ambiguous time zone abbreviation %q", name).
+			WithDetail("The abbreviation has its own meaning in the session's time zone %q.", ec.Location).
+			WithHint("Use the full name of a time zone.")
+	}
 	loc, ok := types.LoadZone(name)
 	if ok && name != "" && strings.IndexByte("+-0123456789", name[0]) >= 0 {
 		off, _ := types.ZoneOffset(0, loc)
@@ -27,9 +35,12 @@ func zoneNamed(name string) (*time.Location, error) {
 
 // isoZoneNamed finds the time zone for make_timestamptz. An offset must have a sign. In contrast to zoneNamed, positive offsets
 // are east of Greenwich.
-func isoZoneNamed(name string) (*time.Location, error) {
+func isoZoneNamed(ec *ctx, name string) (*time.Location, error) {
+	if loc := types.SessionAbbrev(name, ec.Settings); loc != nil {
+		return loc, nil
+	}
 	if name == "" || strings.IndexByte("+-0123456789", name[0]) < 0 {
-		return zoneNamed(name)
+		return zoneNamed(ec, name)
 	}
 	if name[0] != '+' && name[0] != '-' {
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid input syntax for type %s: \"%s\"", "numeric time zone", name).
@@ -441,7 +452,7 @@ func datetimeFunctions() []*expr.Function {
 		{interval, func(_ *ctx, a, b datum) (datum, error) { return extractInterval(a.Str(), b.Interval()) }, false},
 	}
 	f := slices.Concat(
-		atTimeZone(text, func(_ *ctx, d datum) (*time.Location, error) { return zoneNamed(d.Str()) }),
+		atTimeZone(text, func(ec *ctx, d datum) (*time.Location, error) { return zoneNamed(ec, d.Str()) }),
 		atTimeZone(interval, func(_ *ctx, d datum) (*time.Location, error) { return zoneOfInterval(d.Interval()) }),
 	)
 	for _, e := range extracts {
@@ -506,8 +517,8 @@ func datetimeFunctions() []*expr.Function {
 		bySettings(fn2("date_trunc", timestamptz, text, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
 			return truncTimestamp(a.Str(), b.Int(), ec.Location, true)
 		})),
-		fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(_ *ctx, a []datum) (datum, error) {
-			loc, err := zoneNamed(a[2].Str())
+		fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(ec *ctx, a []datum) (datum, error) {
+			loc, err := zoneNamed(ec, a[2].Str())
 			if err != nil {
 				return null, err
 			}
@@ -586,8 +597,8 @@ func datetimeFunctions() []*expr.Function {
 			ts, err := makeTimestamp(a)
 			return newTS(types.FromLocal(ts, ec.Location), err)
 		}), "year", "month", "mday", "hour", "min", "sec")),
-		stable(named(fnN("make_timestamptz", timestamptz, args(int4, int4, int4, int4, int4, float8, text), func(_ *ctx, a []datum) (datum, error) {
-			loc, err := isoZoneNamed(a[6].Str())
+		stable(named(fnN("make_timestamptz", timestamptz, args(int4, int4, int4, int4, int4, float8, text), func(ec *ctx, a []datum) (datum, error) {
+			loc, err := isoZoneNamed(ec, a[6].Str())
 			if err != nil {
 				return null, err
 			}

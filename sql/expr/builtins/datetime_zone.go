@@ -17,7 +17,7 @@ func zonedFunctions() []*expr.Function {
 		add := func(ec *ctx, a []datum) (_ datum, err error) {
 			settings, v := *ec.Settings, a[1].Interval()
 			if len(a) > 2 {
-				settings.Location, err = zoneNamed(a[2].Str())
+				settings.Location, err = zoneNamed(ec, a[2].Str())
 			}
 			if err == nil && subtract {
 				v, err = v.Neg()

@@ -54,7 +54,7 @@ func formattingFunctions() []*expr.Function {
 			return str(s), err
 		})),
 		bySettings(fn2("to_timestamp", timestamptz, text, text, func(ec *ctx, a, b datum) (datum, error) {
-			p, err := parseByTemplate(ec.Meter, longbytes.CloneString(a.Str()), longbytes.CloneString(b.Str()), false)
+			p, err := parseByTemplate(ec.Settings, longbytes.CloneString(a.Str()), longbytes.CloneString(b.Str()), false)
 			if err != nil {
 				return null, err
 			}
@@ -68,7 +68,7 @@ func formattingFunctions() []*expr.Function {
 			return newTS(types.FromLocal(ts, cmp.Or(p.zone, ec.Location)), nil)
 		})),
 		bySettings(fn2("to_date", date, text, text, func(ec *ctx, a, b datum) (datum, error) {
-			p, err := parseByTemplate(ec.Meter, longbytes.CloneString(a.Str()), longbytes.CloneString(b.Str()), false)
+			p, err := parseByTemplate(ec.Settings, longbytes.CloneString(a.Str()), longbytes.CloneString(b.Str()), false)
 			if err != nil {
 				return null, err
 			}

@@ -102,7 +102,7 @@ func (r *pathRun) parseTimeBy(template, s string) (*pathTime, error) {
 			hasDate = true
 		}
 	}
-	p, err := parseByTemplate(r.ec.Meter, s, template, true)
+	p, err := parseByTemplate(r.ec.Settings, s, template, true)
 	if err != nil {
 		return nil, softError{err}
 	}

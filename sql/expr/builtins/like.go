@@ -152,6 +152,20 @@ func likeFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {
 	}
 }
 
+// asciiILikeFn returns an ILIKE that ignores only the case of ASCII letters.
+func asciiILikeFn(not bool) func(*ctx, datum, datum) (datum, error) {
+	return func(ec *ctx, a, b datum) (_ datum, err error) {
+		if a, err = mapText(ec, a.Str(), lowerASCII); err != nil {
+			return null, err
+		}
+		if b, err = mapText(ec, b.Str(), lowerASCII); err != nil {
+			return null, err
+		}
+		ok, err := like(ec, a.Str(), b.Str(), false)
+		return types.NewBool(ok != not), err
+	}
+}
+
 // likeEscape converts a pattern with another escape character to one with backslashes.
 func likeEscape(ec *ctx, p, esc string) (string, error) {
 	if charLen(esc) > 1 {
@@ -204,6 +218,9 @@ func likeOperators() []*expr.Operator {
 		o := op2(name, l, r, boolean, likeFn(fold, not))
 		if l.Family != types.FamBpchar {
 			o.Fn.Batch = likeKernel(fold, not)
+		}
+		if fold {
+			o.Fn.WithASCII(fn2(name, boolean, l, r, asciiILikeFn(not)))
 		}
 		o.Negator = negatedLike[name]
 		ops = append(ops, o)

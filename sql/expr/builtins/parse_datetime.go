@@ -94,7 +94,8 @@ func (r *dtReader) char() {
 
 // parseByTemplate reads a text according to a template, as to_timestamp and to_date do. If strict is set, the text must match the
 // template exactly, as for datetime() in JSON paths.
-func parseByTemplate(m *types.Meter, text, f string, strict bool) (*dtParsed, error) {
+func parseByTemplate(settings *types.Settings, text, f string, strict bool) (*dtParsed, error) {
+	m := settings.Meter
 	toks, err := parseTemplate(m, f)
 	if err != nil {
 		return nil, err
@@ -150,7 +151,7 @@ func parseByTemplate(m *types.Meter, text, f string, strict bool) (*dtParsed, er
 				}
 				r.convention = c
 			}
-			if err := r.field(extra); err != nil {
+			if err := r.field(settings, extra); err != nil {
 				return nil, err
 			}
 			if !fixed {
@@ -272,7 +273,7 @@ func shortNames(names []string) []string {
 }
 
 // field reads the text of a field. extra is the number of characters that were skipped before it and are not in the template.
-func (r *dtReader) field(extra int) error {
+func (r *dtReader) field(settings *types.Settings, extra int) error {
 	var err error
 	var n int
 	switch f := r.tok.field; f {
@@ -312,7 +313,7 @@ func (r *dtReader) field(extra int) error {
 		}
 		return r.set(&r.month, 12-n)
 	case "TZ", "OF", "TZH":
-		return r.timeZone(extra)
+		return r.timeZone(settings, extra)
 	case "TZM":
 		if r.zoneSign == 0 {
 			r.zoneSign = 1
@@ -371,13 +372,13 @@ func (r *dtReader) field(extra int) error {
 }
 
 // timeZone reads the hours of an offset for TZH. For OF, minutes may follow. TZ also accepts an abbreviation.
-func (r *dtReader) timeZone(extra int) error {
+func (r *dtReader) timeZone(settings *types.Settings, extra int) error {
 	if r.strict && r.tok.field != "TZH" {
 		return errf(sqlstate.FeatureNotSupported, "formatting field \"%s\" is only supported in to_char", r.tok.spelled)
 	}
 	if r.tok.field == "TZ" && r.rest != "" && r.rest[0] > '9' && isAlnum(r.rest[0]) {
 		r.zoneSign = 0
-		if r.zone, r.rest = types.CutZoneAbbrev(r.rest); r.zone == nil {
+		if r.zone, r.rest = types.CutZoneAbbrev(r.rest, settings); r.zone == nil {
 			return errTemplate("invalid value \"%s\" for \"%s\"", r.rest, r.tok.spelled).WithDetail("Time zone abbreviation is not recognized.")
 		}
 		return nil

@@ -12,9 +12,9 @@ import (
 	"github.com/spanlite/spanlite/sql/types/regex"
 )
 
-func matchFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {
+func matchFn(flags regex.Flags, not bool) func(*ctx, datum, datum) (datum, error) {
 	return func(ec *ctx, a, b datum) (datum, error) {
-		re, err := compile(ec, b.Str(), regex.Flags{Fold: fold})
+		re, err := compile(ec, b.Str(), flags)
 		if err != nil {
 			return null, err
 		}
@@ -24,12 +24,12 @@ func matchFn(fold, not bool) func(*ctx, datum, datum) (datum, error) {
 }
 
 // matchKernel returns the batch kernel of the operator ~ and its variants. It compiles a constant pattern once for each batch.
-func matchKernel(fold, not bool) expr.BatchFn {
+func matchKernel(flags regex.Flags, not bool) expr.BatchFn {
 	return func(ec *ctx, a []*types.Vec, sel []uint16, n int, out *types.Vec) error {
 		var re *regex.Regexp
 		if a[1].Const {
 			var err error
-			if re, err = compile(ec, string(a[1].Bytes[0]), regex.Flags{Fold: fold}); err != nil {
+			if re, err = compile(ec, string(a[1].Bytes[0]), flags); err != nil {
 				return err
 			}
 		}
@@ -41,7 +41,7 @@ func matchKernel(fold, not bool) expr.BatchFn {
 			}
 			var err error
 			if !a[1].Const {
-				if re, err = compile(ec, a[1].Get(i).Str(), regex.Flags{Fold: fold}); err != nil {
+				if re, err = compile(ec, a[1].Get(i).Str(), flags); err != nil {
 					return err
 				}
 			}
@@ -60,8 +60,13 @@ func regexpOperators() []*expr.Operator {
 	negator := map[string]string{"~": "!~", "!~": "~", "~*": "!~*", "!~*": "~*"}
 	for _, t := range args(text, bpchar, name) {
 		for opName, m := range map[string]struct{ fold, not bool }{"~": {false, false}, "!~": {false, true}, "~*": {true, false}, "!~*": {true, true}} {
-			o := op2(opName, t, text, boolean, matchFn(m.fold, m.not))
-			o.Fn.Batch = matchKernel(m.fold, m.not)
+			define := func(flags regex.Flags) *expr.Operator {
+				o := op2(opName, t, text, boolean, matchFn(flags, m.not))
+				o.Fn.Batch = matchKernel(flags, m.not)
+				return o
+			}
+			o := define(regex.Flags{Fold: m.fold})
+			o.Fn.WithASCII(define(regex.Flags{Fold: m.fold, ASCII: true}).Fn)
 			o.Negator, o.Fn.UsesCollation = negator[opName], expr.MatchesRegexp
 			ops = append(ops, o)
 		}
@@ -69,8 +74,11 @@ func regexpOperators() []*expr.Operator {
 	return ops
 }
 
+// regexps defines the functions with regular expressions for one value of regex.Flags.ASCII.
+type regexps struct{ ascii bool }
+
 // reArgs reads the pattern and the optional flags of a call.
-func reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, allowGlobal bool) (*regex.Regexp, reFlags, error) {
+func (r regexps) reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, allowGlobal bool) (*regex.Regexp, reFlags, error) {
 	flags := ""
 	if flagsAt < len(a) {
 		flags = a[flagsAt].Str()
@@ -79,6 +87,7 @@ func reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, allowGlobal b
 	if err != nil {
 		return nil, f, err
 	}
+	f.ASCII = r.ascii
 	re, err := compile(ec, a[patternAt].Str(), f.Flags)
 	return re, f, err
 }
@@ -210,8 +219,16 @@ func errParameter(name string, d datum) error {
 }
 
 func regexpFunctions() []*expr.Function {
+	f := regexps{}.functions()
+	for i, variant := range (regexps{ascii: true}).functions() {
+		f[i].WithASCII(variant)
+	}
+	return f
+}
+
+func (r regexps) functions() []*expr.Function {
 	match := func(ec *ctx, a []datum) (datum, error) {
-		re, _, err := reArgs(ec, "regexp_match()", a, 1, 2, false)
+		re, _, err := r.reArgs(ec, "regexp_match()", a, 1, 2, false)
 		if err != nil {
 			return null, hintMatches(err)
 		}
@@ -222,7 +239,7 @@ func regexpFunctions() []*expr.Function {
 		return submatches(longbytes.CloneString(a[0].Str()), m), nil
 	}
 	matches := func(ec *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
-		re, f, err := reArgs(ec, "regexp_matches()", a, 1, 2, true)
+		re, f, err := r.reArgs(ec, "regexp_matches()", a, 1, 2, true)
 		if err != nil {
 			return nil, err
 		}
@@ -239,7 +256,7 @@ func regexpFunctions() []*expr.Function {
 		return newSliceIter(out), cmp.Or(err, tooLarge)
 	}
 	replace := func(ec *ctx, a []datum) (datum, error) {
-		re, f, err := reArgs(ec, "regexp_replace()", a, 1, 3, true)
+		re, f, err := r.reArgs(ec, "regexp_replace()", a, 1, 3, true)
 		if e, ok := err.(*sqlstate.Error); ok && len(a) == 4 && len(a[3].Str()) > 0 && '0' <= a[3].Str()[0] && a[3].Str()[0] <= '9' {
 			return null, e.WithHint("If you meant to use regexp_replace() with a start parameter, cast the fourth argument to integer explicitly.")
 		}
@@ -253,7 +270,7 @@ func regexpFunctions() []*expr.Function {
 		return regexpReplace(ec, re, a[0].Str(), a[2].Str(), 0, n)
 	}
 	replaceAt := func(ec *ctx, a []datum) (datum, error) {
-		re, f, err := reArgs(ec, "regexp_replace()", a, 1, 5, true)
+		re, f, err := r.reArgs(ec, "regexp_replace()", a, 1, 5, true)
 		if err != nil {
 			return null, err
 		}
@@ -273,7 +290,7 @@ func regexpFunctions() []*expr.Function {
 		return regexpReplace(ec, re, a[0].Str(), a[2].Str(), start, n)
 	}
 	splitArray := func(ec *ctx, a []datum) (datum, error) {
-		re, _, err := reArgs(ec, "regexp_split_to_array()", a, 1, 2, false)
+		re, _, err := r.reArgs(ec, "regexp_split_to_array()", a, 1, 2, false)
 		if err != nil {
 			return null, err
 		}
@@ -281,7 +298,7 @@ func regexpFunctions() []*expr.Function {
 		return types.NewArrayDatum(types.NewArray(text, parts)), err
 	}
 	splitTable := func(ec *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
-		re, _, err := reArgs(ec, "regexp_split_to_table()", a, 1, 2, false)
+		re, _, err := r.reArgs(ec, "regexp_split_to_table()", a, 1, 2, false)
 		if err != nil {
 			return nil, err
 		}
@@ -289,7 +306,7 @@ func regexpFunctions() []*expr.Function {
 		return newSliceIter(parts), err
 	}
 	likeRe := func(ec *ctx, a []datum) (datum, error) {
-		re, _, err := reArgs(ec, "regexp_like()", a, 1, 2, false)
+		re, _, err := r.reArgs(ec, "regexp_like()", a, 1, 2, false)
 		if err != nil {
 			return null, err
 		}
@@ -297,7 +314,7 @@ func regexpFunctions() []*expr.Function {
 		return types.NewBool(found), err
 	}
 	count := func(ec *ctx, a []datum) (datum, error) {
-		re, _, err := reArgs(ec, "regexp_count()", a, 1, 3, false)
+		re, _, err := r.reArgs(ec, "regexp_count()", a, 1, 3, false)
 		if err != nil {
 			return null, err
 		}
@@ -310,7 +327,7 @@ func regexpFunctions() []*expr.Function {
 		return types.NewInt(n), err
 	}
 	substrPattern := func(ec *ctx, a, b datum) (datum, error) {
-		re, err := compile(ec, b.Str(), regex.Flags{})
+		re, err := compile(ec, b.Str(), regex.Flags{ASCII: r.ascii})
 		if err != nil {
 			return null, err
 		}
@@ -359,11 +376,11 @@ func regexpFunctions() []*expr.Function {
 	}
 	for n := 2; n <= 7; n++ {
 		as := args(text, text, int4, int4, int4, text, int4)[:n]
-		f = append(f, fnN("regexp_instr", int4, as, regexpInstr))
+		f = append(f, fnN("regexp_instr", int4, as, r.regexpInstr))
 	}
 	for n := 2; n <= 6; n++ {
 		as := args(text, text, int4, int4, text, int4)[:n]
-		f = append(f, fnN("regexp_substr", text, as, regexpSubstr))
+		f = append(f, fnN("regexp_substr", text, as, r.regexpSubstr))
 	}
 	for _, fn := range f {
 		if names, ok := regexpParams[fn.Name]; ok {
@@ -405,8 +422,8 @@ func findGroup(ec *ctx, re *regex.Regexp, s string, start, n, group int) (bounds
 }
 
 // regexpInstr implements regexp_instr(string, pattern, start, N, endoption, flags, subexpr).
-func regexpInstr(ec *ctx, a []datum) (datum, error) {
-	re, _, err := reArgs(ec, "regexp_instr()", a, 1, 5, false)
+func (r regexps) regexpInstr(ec *ctx, a []datum) (datum, error) {
+	re, _, err := r.reArgs(ec, "regexp_instr()", a, 1, 5, false)
 	start, startErr := startAt(a, 2)
 	n, nErr := atLeast(a, 3, "n", 1)
 	end, endErr := atLeast(a, 4, "endoption", 0)
@@ -425,8 +442,8 @@ func regexpInstr(ec *ctx, a []datum) (datum, error) {
 }
 
 // regexpSubstr implements regexp_substr(string, pattern, start, N, flags, subexpr).
-func regexpSubstr(ec *ctx, a []datum) (datum, error) {
-	re, _, err := reArgs(ec, "regexp_substr()", a, 1, 4, false)
+func (r regexps) regexpSubstr(ec *ctx, a []datum) (datum, error) {
+	re, _, err := r.reArgs(ec, "regexp_substr()", a, 1, 4, false)
 	start, startErr := startAt(a, 2)
 	n, nErr := atLeast(a, 3, "n", 1)
 	group, groupErr := atLeast(a, 5, "subexpr", 0)

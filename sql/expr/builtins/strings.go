@@ -111,12 +111,29 @@ func substringBounds(size int, start, n int64, hasLen bool) (from, to int, err e
 	return position(start), position(start + n), nil
 }
 
-// initcap capitalises each word. Words are sequences of letters and digits.
-func initcap(ec *ctx, a datum) (datum, error) {
+func lowerASCII(s string) string { return swapCase(s, 'A', 'Z') }
+func upperASCII(s string) string { return swapCase(s, 'a', 'z') }
+
+// swapCase changes the case of the ASCII letters from first to last.
+func swapCase(s string, first, last rune) string {
+	return strings.Map(func(r rune) rune {
+		if r >= first && r <= last {
+			return r ^ ('a' - 'A')
+		}
+		return r
+	}, s)
+}
+
+func initcapFunction(last rune) *expr.Function {
+	return fn1("initcap", text, text, func(ec *ctx, a datum) (datum, error) { return initcap(ec, a, last) })
+}
+
+// initcap capitalises each word. Words are sequences of letters and digits up to the character last.
+func initcap(ec *ctx, a datum, last rune) (datum, error) {
 	word := false
 	capital := func(r rune) rune {
 		was := word
-		word = unicode.IsLetter(r) || unicode.IsDigit(r)
+		word = r <= last && (unicode.IsLetter(r) || unicode.IsDigit(r))
 		if !word {
 			return r
 		}

@@ -123,7 +123,7 @@ func sequenceFunctions() []*expr.Function {
 		return a[1], ec.Sequences.Setval(ec.Ctx, a[0].OID(), a[1].Int(), called)
 	}
 	nextval := nextNumber(expr.Sequences.Nextval)
-	nextval.Identity = nextNumber(expr.Sequences.NextIdentity)
+	nextval.Variants.Identity = nextNumber(expr.Sequences.NextIdentity)
 	currval := volatile(with(expr.Properties{ReadsSequence: true}, fn1("currval", int8, regclass, func(ec *ctx, a datum) (datum, error) {
 		if err := needSequences(ec); err != nil {
 			return null, err

@@ -28,6 +28,7 @@ func operators() []*expr.Operator {
 func matchOperator(name, negator string, right *types.T) *expr.Operator {
 	forText, _ := builtins.Registry().FindOperator(strings.TrimSuffix(name, "*")+"*", types.Text, types.Text)
 	o := expr.Infix(name, citext, right, types.Bool, forText.Fn.Fn2)
+	o.Fn.WithASCII(expr.Func2(name, types.Bool, citext, right, forText.Fn.InASCII().Fn2))
 	o.Negator = negator
 	return o
 }

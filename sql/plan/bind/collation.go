@@ -33,7 +33,7 @@ func Collation(ctx context.Context, cat CollationLookup, n ast.ObjectName, t *ty
 
 // collationOf returns the collation for a value of type t. A stored expression also has its OID, and so needs no privilege on its schema.
 func collationOf(ctx context.Context, cat CollationLookup, n ast.ObjectName, oid ast.OID, t *types.T) (*catalog.Collation, error) {
-	if t.CollationOf() == 0 {
+	if t.CollationOf() == 0 && t.OID != types.OIDUnknown {
 		return nil, errorf(sqlstate.DatatypeMismatch, n.Pos, "collations are not supported by type %s", t.Plain())
 	}
 	if oid != 0 {
@@ -68,10 +68,7 @@ func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 	}
 	b.collated = true
 	out := expr.NewCollate(x, types.OID(c.ID))
-	if b.positions.Clauses == nil {
-		b.positions.Clauses = map[*expr.Cast]ast.Pos{}
-	}
-	b.positions.Clauses[out] = e.Pos
+	out.Pos = int32(e.Pos) + 1
 	return out, nil
 }
 

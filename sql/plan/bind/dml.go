@@ -190,9 +190,9 @@ func (b *binder) defaultExpr(c *catalog.Column) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if call, ok := x.(*expr.Call); ok && c.Identity != 0 && call.Fn.Identity != nil {
+	if call, ok := x.(*expr.Call); ok && c.Identity != 0 && call.Fn.Variants.Identity != nil {
 		identity := *call
-		identity.Fn = call.Fn.Identity
+		identity.Fn = call.Fn.Variants.Identity
 		x = &identity
 	}
 	return b.assignStored(x, c.Type, c.Name)

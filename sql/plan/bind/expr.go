@@ -156,7 +156,9 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		x = expr.ToKnown(b.s, x)
+		if ast.Is[*ast.Const](e.X) && x.Type().CollationOf() == 0 {
+			return x, nil // a stored literal whose context has given it a type without collations
+		}
 		return b.collate(e, x)
 	case *ast.Subscript:
 		return b.subscript(e)

@@ -492,7 +492,9 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 		return nil, err
 	}
 	for i := range targets {
-		if !opt.keepUnknown {
+		if opt.keepUnknown {
+			targets[i].x = expr.CollatedAsText(b.s, targets[i].x)
+		} else {
 			targets[i].x = expr.ToKnown(b.s, targets[i].x)
 		}
 	}

@@ -31,8 +31,6 @@ type Config struct {
 // Positions are places in the text of the statement, for errors.
 type Positions struct {
 	Refs map[*expr.ColumnRef]ast.Pos
-	// Clauses has the COLLATE clauses.
-	Clauses map[*expr.Cast]ast.Pos
 	// SetOps has the position of a set operation's column in its second query.
 	SetOps map[plan.ColID]ast.Pos
 }
@@ -62,6 +60,8 @@ type collation struct {
 	id, other types.OID
 	strength  collationStrength
 	pos       ast.Pos
+	// ofName says that the collation is "C" only because a value has the type name.
+	ofName bool
 	// fields has the collations of the fields of a record, or of the records in an array. It is nil if all texts have the default
 	// collation. nested counts the fields at all levels.
 	fields []collation
@@ -317,7 +317,7 @@ func (c *collations) valueOf(id plan.ColID) collation {
 
 func implicitOf(t *types.T) collation {
 	if id := t.CollationOf(); id != 0 {
-		return collation{id: id, strength: implicitCollation, pos: ast.NoPos}
+		return collation{id: id, strength: implicitCollation, pos: ast.NoPos, ofName: id == types.CollationC && !In(t)}
 	}
 	var fields []collation
 	if record := recordIn(t); record != nil && In(record) {
@@ -335,7 +335,7 @@ func (c *collations) merge(a, b collation) collation {
 	}
 	b.fields, b.nested = a.fields, a.nested
 	switch {
-	case b.strength > a.strength:
+	case b.strength > a.strength, b.strength == a.strength && a.id == b.id && a.ofName && !b.ofName:
 		return b
 	case b.strength < a.strength || a.id == b.id || a.strength == conflictingCollations:
 	case a.strength == explicitCollation:
@@ -392,11 +392,10 @@ func (c *collations) of(e expr.Expr) collation {
 			return c.of(e.Column)
 		}
 		if e.Collation != 0 {
-			pos, ok := c.Positions.Clauses[e]
-			if !ok {
-				pos = ast.NoPos
-			}
-			return collation{id: e.Collation, strength: explicitCollation, pos: pos}
+			return collation{id: e.Collation, strength: explicitCollation, pos: ast.Pos(e.Pos - 1)}
+		}
+		if clause, ok := e.Arg.(*expr.Cast); ok && clause.Collation != 0 && t.CollationOf() != 0 {
+			return in // PostgreSQL applies the cast first, so the clause overrides the collation of a domain
 		}
 		if own := t.CollationOf(); !isAnonymous(t) && (own == 0 || t.IsDomain() && own != types.CollationDefault || in.strength == noCollation) {
 			return implicitOf(t)

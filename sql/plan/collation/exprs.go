@@ -33,7 +33,7 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 	switch x := e.(type) {
 	case *expr.Cast:
 		if x.Collation != 0 || x.Column != nil {
-			return c.expr(x.Arg)
+			return c.expr(expr.ToKnown(c.Settings, x.Arg))
 		}
 	case *expr.Subquery:
 		return c.subquery(x)
@@ -71,9 +71,13 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 			}
 		}
 	case *expr.ScalarArray:
-		if id := s.ofCall(x.Op.Fn); id != 0 {
+		if id := c.ofCall(x.Op.Fn, s); id != 0 {
 			call := *x
 			call.Collation = id
+			e = &call
+		} else if op := x.Op.InASCII(); op != x.Op && c.onlyASCII(s) {
+			call := *x
+			call.Op = op
 			e = &call
 		}
 		if x.Left.Type().CollationOf() != 0 {
@@ -106,16 +110,27 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 	return e
 }
 
+// replacesDefault reports whether functions must follow s instead of the default collation. The type name alone does not make the binder
+// call Apply. Its collation then has no effect, because a result must not depend on the other parts of the statement.
+func (c *collations) replacesDefault(s collation) bool {
+	return s.strength != conflictingCollations && s.id > types.CollationDefault && (!s.ofName || HasLocale(c.Catalog))
+}
+
+// onlyASCII reports whether functions must treat only ASCII characters as letters.
+func (c *collations) onlyASCII(s collation) bool {
+	return c.replacesDefault(s) && c.Catalog.CollationByID(catalog.ID(s.id)).OnlyASCII()
+}
+
 // ofCall returns expr.Call.Collation for a call of f whose arguments have the collation s.
-func (s collation) ofCall(f *expr.Function) types.OID {
-	if f.Routine == nil || s.strength == conflictingCollations || s.id <= types.CollationDefault {
+func (c *collations) ofCall(f *expr.Function, s collation) types.OID {
+	if f.Routine == nil || !c.replacesDefault(s) {
 		return 0
 	}
 	return s.id
 }
 
 func (c *collations) call(x *expr.Call, s collation) expr.Expr {
-	if id := s.ofCall(x.Fn); id != 0 {
+	if id := c.ofCall(x.Fn, s); id != 0 {
 		call := *x
 		call.Collation = id
 		x = &call
@@ -163,6 +178,9 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 		c.determined(s, "string comparison")
 	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
 		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
+	}
+	if c.onlyASCII(s) {
+		return x.InASCII()
 	}
 	l := c.Catalog.CollationByID(catalog.ID(s.id))
 	casing, cased := l.Casing()

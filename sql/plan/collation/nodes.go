@@ -241,7 +241,7 @@ func (c *collations) aggCall(a *plan.AggCall, id plan.ColID, decoders *[]plan.It
 	}
 	out.Call = a.Call.WithChildren(args).(*expr.Call)
 	if a.Call.Fn.Routine != nil {
-		out.Call.Collation = c.inputs(a.Call).ofCall(a.Call.Fn)
+		out.Call.Collation = c.ofCall(a.Call.Fn, c.inputs(a.Call))
 	}
 	if !keyed || a.Call.T.CollationOf() == 0 || c.err != nil {
 		return &out, id

@@ -111,11 +111,7 @@ func (p *printer) expr(o operand, outer *place) {
 	case *ast.Cast:
 		p.explicitCast(e)
 	case *ast.Collate:
-		p.paren("(")
-		p.inner(operand{e: e.X, implicit: true}, inAny)
-		p.w(" COLLATE ")
-		p.w(p.Names.CollationName(e.Collation))
-		p.paren(")")
+		p.collate(e, o.to)
 	case *ast.Subscript:
 		p.subscript(e)
 	case *ast.Star: // a whole row
@@ -175,9 +171,32 @@ func (p *printer) cast(arg operand, t *types.T, relabel bool) {
 	p.w("::", p.typeName(t))
 }
 
+// collate prints a COLLATE clause. A literal in it gets the type to, which may be nil. If its type has no collations, the clause is omitted.
+func (p *printer) collate(e *ast.Collate, to *types.T) {
+	arg, t := operand{e: e.X, implicit: true}, p.typeOf(e.X)
+	if t.OID == types.OIDUnknown && to != nil {
+		arg.to, t = to, to
+	}
+	if !p.unbound && t.Kind != 'p' && t.OID != types.OIDUnknown && t.CollationOf() == 0 {
+		p.inner(arg, inAny)
+		return
+	}
+	p.paren("(")
+	p.inner(arg, inAny)
+	p.w(" COLLATE ", p.Names.CollationName(e.Collation))
+	p.paren(")")
+}
+
 func (p *printer) explicitCast(e *ast.Cast) {
 	t := p.typeOf(e)
 	switch x := e.X.(type) {
+	case *ast.Collate:
+		if isLiteral(x.X) && !p.unbound { // PostgreSQL applies the cast first
+			cast, clause := *e, *x
+			cast.X, clause.X = x.X, &cast
+			p.collate(&clause, nil)
+			return
+		}
 	case *ast.String:
 		if t.Typmod == -1 {
 			p.constantOf(x.Value, t, true)

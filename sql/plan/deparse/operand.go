@@ -145,6 +145,9 @@ func (p *printer) formOf(o operand) (form, string) {
 		if isLiteral(e.X) || ast.Is[*ast.Array](e.X) && p.typeOf(e).IsArray() {
 			return formSimple, ""
 		}
+		if c, ok := e.X.(*ast.Collate); ok && isLiteral(c.X) {
+			return formOther, ""
+		}
 		return p.formOfCast(e.X, p.typeOf(e.X), p.typeOf(e)), ""
 	case *ast.Binary:
 		return formOperator, e.Op.Name

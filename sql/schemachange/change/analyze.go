@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/plan/deparse"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -25,7 +26,18 @@ func (x *Txn) Analyze(t *catalog.Table, e ast.Expr, to *types.T) (stored string,
 	if stored, uses, err = bind.Analyze(x.Ctx, pc, t, e, to); err != nil {
 		return "", nil, err
 	}
-	return stored, uses, requireTypes(x, DependOnAll(nil, uses))
+	return stored, uses, cmp.Or(requireTypes(x, DependOnAll(nil, uses)), refuseRoles(stored))
+}
+
+// refuseRoles returns an error if a stored tree has a constant of type regrole. No dependency would keep the role from being dropped.
+func refuseRoles(stored string) (err error) {
+	tree, _ := ast.Decode(stored)
+	ast.EachNode(tree, func(n any) {
+		if k, ok := n.(*ast.Const); ok && types.OID(k.Type) == types.OIDRegrole {
+			err = sqlstate.New(sqlstate.FeatureNotSupported, "constant of the type regrole cannot be used here")
+		}
+	})
+	return err
 }
 
 // requireTypes checks the privilege USAGE on the types that a new expression or query names. The dependency would keep the owner

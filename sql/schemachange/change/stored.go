@@ -19,9 +19,22 @@ func (x *Txn) BindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, s
 	return x.BindParts(pc, stmt, stmt)
 }
 
+// BindOnce is like BindKept for a statement that is not stored, such as the query of CREATE TABLE AS.
+func (x *Txn) BindOnce(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
+	stmt = ast.Clone(stmt)
+	return x.bindParts(pc, stmt, stmt)
+}
+
 // BindParts binds statements that share the nodes of tree, and returns the stored form of tree. It modifies tree. l is the plan of
 // the last statement. It must not be executed, because the privilege to call functions is only checked when tree is used.
 func (x *Txn) BindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
+	if l, stored, deps, err = x.bindParts(pc, tree, parts...); err != nil {
+		return nil, "", nil, err
+	}
+	return l, stored, deps, refuseRoles(stored)
+}
+
+func (x *Txn) bindParts(pc *bind.Context, tree ast.Node, parts ...ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	in := pc.ForStoring()
 	for _, st := range parts {
 		var more []catalog.Dependency

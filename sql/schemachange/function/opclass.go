@@ -402,6 +402,8 @@ func SetKeyClass(x *change.Txn, strategy byte, k *catalog.IndexColumn, name ast.
 		return err
 	case g == nil && name.IsZero():
 		return index.Partitionable(strategy, k.Type)
+	case g == nil && name.Name == index.ImageClass:
+		return sqlstate.Unsupported("a partition key with operator class %q", name.Name)
 	case g == nil:
 		if c := system.OpClassNamed(method, name.Name); c != nil && sharesValues(k.Type, c.Takes) {
 			return index.Partitionable(strategy, k.Type) // the key keeps the order of its own type

@@ -191,6 +191,9 @@ func SetOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index) {
 	}
 }
 
+// ImageClass is the operator class that distinguishes equal records, such as (1.0) and (1.00). Keys cannot distinguish them.
+const ImageClass = "record_image_ops"
+
 // HasOpClass reports whether an access method has a default operator class for a type.
 func HasOpClass(method string, t *types.T) bool {
 	return SetOpClass(method, &catalog.IndexColumn{Type: t}) == nil

@@ -99,6 +99,9 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		if err := ResolveOpClass(x, ix.Method, &c); err != nil {
 			return nil, err
 		}
+		if c.OpClass == ImageClass && ix.Unique {
+			return nil, sqlstate.Unsupported("a unique index with operator class %q", ImageClass)
+		}
 		if err := setClassOptions(x, ix.Method, &c, el); err != nil {
 			return nil, err
 		}

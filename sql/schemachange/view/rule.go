@@ -213,7 +213,7 @@ func createViewRule(x *change.Txn, stmt *ast.CreateRule, rel catalog.Relation) e
 	if err := x.RequireOwner(rel); err != nil {
 		return err
 	}
-	q, err := bindQuery(x, query, nil, true)
+	q, err := bindQuery(x, query, nil, true, true)
 	if err != nil {
 		return err
 	}

@@ -27,8 +27,8 @@ type boundQuery struct {
 }
 
 // bindQuery binds a query and returns its result columns as columns of a view or of a table. Only the query of a table can use
-// the caller's parameters.
-func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view bool) (*boundQuery, error) {
+// the caller's parameters. kept says that the query will be stored.
+func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view, kept bool) (*boundQuery, error) {
 	pc := *x.Session.PlanContext()
 	if !view {
 		pc.ParamTypes, pc.Routine = x.Session.Parameters()
@@ -40,8 +40,10 @@ func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view bool) (*bo
 	if query, ok := q.(*ast.Select); ok && query.AsOf != nil {
 		l = new(plan.Logical)
 		l.Result, err = bind.PastResult(x.Ctx, &pc, query)
-	} else {
+	} else if kept {
 		l, text, deps, err = x.BindKept(&pc, q)
+	} else {
+		l, text, deps, err = x.BindOnce(&pc, q)
 	}
 	if err != nil {
 		return nil, err
@@ -123,7 +125,7 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 	if stmt.Query.ModifiesData() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	}
-	q, err := bindQuery(x, stmt.Query, stmt.Columns, true)
+	q, err := bindQuery(x, stmt.Query, stmt.Columns, true, true)
 	if err != nil {
 		return err
 	}
@@ -250,7 +252,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if ok, err := x.ClaimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
 		return err
 	}
-	bound, err := bindQuery(x, q, stmt.Columns, false)
+	bound, err := bindQuery(x, q, stmt.Columns, false, stmt.Materialized)
 	if err != nil {
 		return err
 	}

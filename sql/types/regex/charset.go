@@ -16,6 +16,7 @@ type charSet struct {
 	negated    bool
 	noLineFeed bool
 	fold       bool // the set also contains the other case of its characters
+	onlyASCII  bool // Flags.ASCII
 }
 
 // class is a named class of characters.
@@ -42,7 +43,10 @@ var classNames = []string{"alnum", "alpha", "ascii", "blank", "cntrl", "digit", 
 
 var classOfEscape = map[rune]class{'d': classDigit, 's': classSpace, 'w': classWord}
 
-func (c class) has(r rune) bool {
+func (c class) has(r rune, onlyASCII bool) bool {
+	if onlyASCII && r >= utf8.RuneSelf && c != classCntrl { // the control characters are the same in all collations
+		return false
+	}
 	switch c {
 	case classAlnum:
 		return isAlnum(r)
@@ -91,7 +95,7 @@ func (s *charSet) contains(r rune) bool {
 		return false
 	}
 	in := s.lists(r)
-	if !in && s.fold {
+	if !in && s.fold && (r < utf8.RuneSelf || !s.onlyASCII) {
 		// A letter matches only if it is a case of the listed one. For example, the dotless i is not a case of I.
 		lower, upper := unicode.ToLower(r), unicode.ToUpper(r)
 		in = s.lists(lower) && unicode.ToUpper(lower) == r || s.lists(upper) && unicode.ToLower(upper) == r
@@ -105,8 +109,8 @@ func (s *charSet) lists(r rune) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.classes, func(c class) bool { return c.has(r) }) ||
-		slices.ContainsFunc(s.except, func(c class) bool { return !c.has(r) })
+	return slices.ContainsFunc(s.classes, func(c class) bool { return c.has(r, s.onlyASCII) }) ||
+		slices.ContainsFunc(s.except, func(c class) bool { return !c.has(r, s.onlyASCII) })
 }
 
 func (s *charSet) equal(o *charSet) bool {

@@ -175,7 +175,7 @@ func (m *matcher) repeats(x *part, begin, end int) bool {
 		if m.re.fold {
 			size = prefixOf(rest, group)
 		}
-		if size > len(rest) || rest[:size] != group && !(m.re.fold && strings.EqualFold(rest[:size], group)) {
+		if size > len(rest) || rest[:size] != group && !(m.re.fold && m.re.equalFold(rest[:size], group)) {
 			return false
 		}
 		rest = rest[size:]
@@ -195,4 +195,14 @@ func prefixOf(s, group string) int {
 		n += size
 	}
 	return n
+}
+
+// equalFold reports whether two texts differ at most in case.
+func (re *Regexp) equalFold(a, b string) bool {
+	for i := 0; re.onlyASCII && i < min(len(a), len(b)); i++ {
+		if a[i] != b[i] && a[i]|b[i] >= utf8.RuneSelf {
+			return false
+		}
+	}
+	return strings.EqualFold(a, b)
 }

@@ -12,6 +12,7 @@ type Flags struct {
 	LineDot     bool // . and [^x] do not match a line feed
 	LineAnchors bool // ^ and $ also match at line breaks
 	Expanded    bool // white space and comments are ignored
+	ASCII       bool // only ASCII characters have a case or are letters, spaces and so on
 	Syntax      Syntax
 }
 
@@ -169,7 +170,7 @@ func (l *lexer) skip() {
 	for l.f.Expanded && l.f.Syntax != Literal && l.i < len(l.s) {
 		r, n := utf8.DecodeRuneInString(l.s[l.i:])
 		switch {
-		case unicode.IsSpace(r):
+		case classSpace.has(r, l.f.ASCII):
 			l.i += n
 		case r == '#':
 			if end := strings.IndexByte(l.s[l.i:], '\n'); end >= 0 {

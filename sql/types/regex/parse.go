@@ -134,7 +134,7 @@ func (p *parser) advance() {
 const setsMax = 10_000
 
 func (p *parser) set(s charSet) *lang {
-	s.fold = p.f.Fold
+	s.fold, s.onlyASCII = p.f.Fold, p.f.ASCII
 	for i := range p.sets {
 		if p.sets[i].equal(&s) {
 			return &lang{op: character, set: i}
