@@ -46,7 +46,7 @@ type initial struct{ value, source string }
 type undoRecord struct {
 	name  string
 	value string
-	set   bool // whether byName contained the variable
+	set   bool // whether the variable stays in byName
 	local bool
 }
 
@@ -272,7 +272,7 @@ func (s *Set) Reset(name string, local bool) error {
 		if err := checkCustom(name); err != nil {
 			return err
 		}
-		s.store(key, nil, "", local, true)
+		s.store(key, nil, s.session[key].value, local, true)
 		return nil
 	}
 	if err := v.Writable(); err != nil {
@@ -304,7 +304,8 @@ func (s *Set) ResetAll() {
 func (s *Set) store(key string, v *Variable, value string, local, undoable bool) {
 	old, had := s.texts.byName[key]
 	if n := len(s.undo); undoable && (n <= s.marked || s.undo[n-1].name != key || s.undo[n-1].local != local) {
-		u := undoRecord{name: key, value: old, set: had, local: local}
+		// As in PostgreSQL, a custom variable exists until the session ends. Undoing its first value leaves it empty.
+		u := undoRecord{name: key, value: old, set: had || v == nil, local: local}
 		s.undo = append(s.undo, u)
 		s.hold(u.size())
 	}
