@@ -1,11 +1,13 @@
 package builtins
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -132,7 +134,9 @@ func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 			t.toks = append(t.toks, `""`)
 			i++
 		default:
-			t.toks = append(t.toks, `"`+string(c))
+			_, size := utf8.DecodeRuneInString(f[i-1:])
+			t.toks = append(t.toks, `"`+f[i-1:i-1+size])
+			i += size - 1
 		}
 	}
 	if t.roman && (t.sign != "" || t.point || t.zeroFrom >= 0 || afterV) {
@@ -481,74 +485,21 @@ func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 	if t.scientific {
 		return types.Numeric{}, errf(sqlstate.FeatureNotSupported, "\"EEEE\" not supported for input")
 	}
-	var digits []byte
-	negative, point := false, false
-	i := 0
-	spaces := func() {
-		for i < len(s) && s[i] == ' ' {
-			i++
-		}
-	}
-	sign := func() {
-		if i < len(s) && (s[i] == '-' || s[i] == '+' || s[i] == '<') {
-			negative = s[i] != '+'
-			i++
-		}
-	}
-	if len(t.toks) > 0 && t.toks[0][0] != '"' { // text in the template skips characters itself
-		spaces()
-	}
+	r := numberReader{t: t, rest: s}
 	for _, tok := range t.toks {
-		switch tok {
-		case "9", "0":
-			spaces()
-			if len(digits) == 0 || string(digits) == "." {
-				sign()
-				spaces()
-			}
-			if i < len(s) && s[i] >= '0' && s[i] <= '9' {
-				digits = append(digits, s[i])
-				i++
-			} else if i < len(s) && s[i] == '.' && !point && !t.point {
-				// The text has a decimal point where the template has none. If the template has a V, skip the point. Otherwise
-				// the number ends here.
-				if i++; t.shift == 0 {
-					i = len(s)
-				}
-			}
-		case ".":
-			if spaces(); i < len(s) && s[i] == '.' {
-				i++
-			}
-			digits = append(digits, '.')
-			point = true
-		case ",":
-			if i < len(s) && s[i] == ',' {
-				i++
-			}
-		case "S", "MI", "SG", "PL", "PR":
-			if i < len(s) && s[i] == '-' {
-				negative = true
-				i++
-			} else if i < len(s) && (s[i] == '+' || s[i] == '>' || s[i] == '<') {
-				if s[i] == '<' {
-					negative = true
-				}
-				i++
-			}
-		case "L":
-			if i < len(s) && (s[i] == '$' || s[i] == ' ') {
-				i++
-			}
-		default:
-			if tok[0] == '"' {
-				i = min(i+len(tok)-1, len(s))
-			}
-		}
+		r.read(tok)
 	}
-	text := string(digits)
-	if strings.Trim(text, ".") == "" {
-		return types.Numeric{}, errf(sqlstate.InvalidTextRepresentation, "invalid input syntax for type numeric: \"%s\"", " "+text)
+	text := strings.TrimSuffix(string(r.digits), ".")
+	if text == "" {
+		return types.Numeric{}, errf(sqlstate.InvalidTextRepresentation, "invalid input syntax for type numeric: \"%c\"", cmp.Or(r.sign, ' '))
+	}
+	if whole, _, _ := strings.Cut(text, "."); len(strings.TrimLeft(whole, "0")) > t.intSlots {
+		limit := "1"
+		if t.intSlots > 0 {
+			limit = "10^" + strconv.Itoa(t.intSlots)
+		}
+		return types.Numeric{}, errf(sqlstate.NumericOutOfRange, "numeric field overflow").
+			WithDetail("A field with precision %d, scale %d must round to an absolute value less than %s.", t.intSlots+r.decimals, r.decimals, limit)
 	}
 	v, err := types.ParseNumeric(text)
 	if err != nil {
@@ -563,8 +514,93 @@ func parseNumber(m *types.Meter, s, f string) (types.Numeric, error) {
 			return v, err
 		}
 	}
-	if negative {
+	if r.sign == '-' {
 		v = v.Neg()
 	}
 	return v, nil
+}
+
+// numberReader collects the digits and the sign of a text for to_number.
+type numberReader struct {
+	t        *numberTemplate
+	rest     string // the unread text
+	digits   []byte // including the decimal point
+	point    bool   // digits has the point
+	decimals int    // the number of digits after the point
+	sign     byte   // '+', '-', or 0 if none has been read
+}
+
+// take consumes and returns the next byte if it is in set. Otherwise it returns 0.
+func (r *numberReader) take(set string) (c byte) {
+	if r.rest != "" && strings.IndexByte(set, r.rest[0]) >= 0 {
+		c, r.rest = r.rest[0], r.rest[1:]
+	}
+	return c
+}
+
+// skip consumes the next character, unless it is in except.
+func (r *numberReader) skip(except string) {
+	if c, size := utf8.DecodeRuneInString(r.rest); !strings.ContainsRune(except, c) {
+		r.rest = r.rest[size:]
+	}
+}
+
+// read consumes the text for a token of the template. The signs for S and PR are read with the digits.
+func (r *numberReader) read(tok string) {
+	const ofNumber = "0123456789.,+-"
+	switch {
+	case tok == "9", tok == "0", tok == ".":
+		r.position(tok)
+	case tok == "," && !r.t.fill:
+		r.take(",")
+	case signsOfToken[tok] != "":
+		if c := r.take(signsOfToken[tok]); c != 0 {
+			r.sign = c
+		} else {
+			r.skip(ofNumber)
+		}
+	case tok == "L":
+		r.skip(ofNumber)
+	case strings.EqualFold(tok, "TH") && !r.t.point:
+		r.skip(ofNumber)
+		r.skip(ofNumber)
+	case tok[0] == '"':
+		for range tok[1:] {
+			r.skip("")
+		}
+	}
+}
+
+var signsOfToken = map[string]string{"MI": "-", "PL": "+", "SG": "+-"}
+
+// position consumes the text for a digit or the point of the template. Both accept a digit or a point, and ignore any other byte.
+func (r *numberReader) position(tok string) {
+	hasDigits := func() bool { return r.decimals > 0 || len(r.digits) > 0 && r.digits[0] != '.' }
+	r.take(" ")
+	if r.sign == 0 && tok != "." && !hasDigits() {
+		if r.sign = r.take("+-"); r.sign == 0 && r.t.sign == "PR" && r.take("<") != 0 {
+			r.sign = '-'
+		}
+	}
+	if r.rest == "" {
+		return
+	}
+	c := r.rest[0]
+	r.rest = r.rest[1:]
+	switch digit := c >= '0' && c <= '9'; {
+	case digit && !r.point:
+	case digit && r.decimals < r.t.decSlots:
+		r.decimals++
+	case c == '.' && r.t.point && !r.point:
+		r.point = true
+	default:
+		if r.sign == 0 && hasDigits() && signsOfToken[r.t.sign] != "" && (c == '+' || c == '-') {
+			r.sign = c
+		}
+		return
+	}
+	r.digits = append(r.digits, c)
+	if r.sign == 0 && hasDigits() && r.t.sign == "S" {
+		r.sign = r.take("+-")
+	}
 }

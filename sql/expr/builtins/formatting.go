@@ -76,6 +76,9 @@ func formattingFunctions() []*expr.Function {
 			return types.NewInt(days), err
 		})),
 		bySettings(fn2("to_number", numeric, text, text, func(ec *ctx, a, b datum) (datum, error) {
+			if b.Str() == "" {
+				return types.Null, nil
+			}
 			v, err := parseNumber(ec.Meter, longbytes.CloneString(a.Str()), longbytes.CloneString(b.Str()))
 			return types.NewNumeric(v), err
 		})),
