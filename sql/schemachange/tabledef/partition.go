@@ -366,7 +366,8 @@ func IsPart(parent *catalog.Table, px *catalog.Index, t *catalog.Table, ix *cata
 	same := func(a, b *catalog.Expr) bool {
 		return (a == nil) == (b == nil) && (a == nil || a.SQL == Moved(b, parent, t).SQL)
 	}
-	return !ix.Hidden && ix.Unique == px.Unique && ix.Deferrable == px.Deferrable && ix.Method == px.Method && ix.Period == px.Period &&
+	return !ix.Hidden && ix.Unique == px.Unique && ix.NullsNotDistinct == px.NullsNotDistinct &&
+		ix.Deferrable == px.Deferrable && ix.Method == px.Method && ix.Period == px.Period &&
 		(px.Constraint == 0 || ix.Constraint == px.Constraint) && same(ix.Predicate, px.Predicate) && slices.Equal(ix.Include, t.NumsOf(parent, px.Include)) &&
 		slices.EqualFunc(ix.Columns, px.Columns, func(c, p catalog.IndexColumn) bool {
 			return same(c.Expr, p.Expr) && c.OpClass == p.OpClass && c.Exclude == p.Exclude && c.Collation == p.Collation &&

@@ -211,3 +211,12 @@ create table typed_pairs_1 partition of typed_pairs for values in ('(1,2)'::type
 insert into typed_pairs values (2, 1);
 insert into typed_pairs values (1, 2);
 drop table typed_pairs;
+-- An index that treats NULLs differently does not become a part of the parent's index.
+create table one_null (k int, v int) partition by list (k);
+create unique index one_null_key on one_null (k, v) nulls not distinct;
+create table many_nulls (k int, v int);
+create unique index many_nulls_key on many_nulls (k, v);
+alter table one_null attach partition many_nulls default;
+insert into one_null values (1, null), (1, null);
+create unique index one_null_again on only one_null (k, v) nulls not distinct;
+alter index one_null_again attach partition many_nulls_key;
