@@ -265,8 +265,11 @@ func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T
 		}
 		b.statements = append(b.statements, p)
 	}
-	if c.T.OID == types.OIDVoid || len(b.statements) == 0 || b.statements[len(b.statements)-1] == nil {
+	if c.T.OID == types.OIDVoid {
 		return b, nil
+	}
+	if len(b.statements) == 0 || b.statements[len(b.statements)-1] == nil {
+		return nil, bind.ErrNoResult(c.T)
 	}
 	result := b.statements[len(b.statements)-1].Physical().Result
 	if b.casts, b.whole, err = bind.RoutineCasts(pc.Catalog, f, c.T, result); err != nil {

@@ -103,7 +103,7 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 	case len(d.LikeColumn) == 1:
 		v, err := x.variable(d.LikeColumn[0])
 		if err != nil {
-			return nil, err
+			return nil, sqlstate.New(sqlstate.UndefinedObject, "variable \"%s\" does not exist", d.LikeColumn[0])
 		}
 		return v.t, nil
 	case d.LikeColumn != nil:
@@ -137,6 +137,9 @@ func (x *interpreter) rowType(parts []string) (*types.T, error) {
 	name := ast.ObjectName{Pos: ast.NoPos, Name: parts[len(parts)-1]}
 	if len(parts) > 1 {
 		name.Schema = parts[len(parts)-2]
+	}
+	if len(parts) > 2 {
+		name.Catalog = parts[len(parts)-3]
 	}
 	coll := x.host.Catalog()
 	rel, err := coll.ResolveRelation(x.ec.Ctx, bind.ObjectName(name))

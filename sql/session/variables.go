@@ -71,9 +71,10 @@ func (vs *Variables) Set(st *ast.Set) error {
 
 // assign gives a variable a value. The caller must have called mayAssign.
 func (vs *Variables) assign(name, value string, local bool) error {
-	switch strings.ToLower(name) {
-	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+	if isTransactionVariable(name) {
 		return vs.assignTransactionVariable(name, value)
+	}
+	switch strings.ToLower(name) {
 	case "session_authorization":
 		return vs.assignSessionUser(value, local)
 	case "role":
@@ -90,14 +91,11 @@ func (vs *Variables) assign(name, value string, local bool) error {
 
 // reset gives a variable its initial value. The caller must have called mayAssign.
 func (vs *Variables) reset(name string, local bool) error {
+	if isTransactionVariable(name) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "parameter %q cannot be reset", strings.ToLower(name))
+	}
 	vars := vs.state.Vars
 	switch strings.ToLower(name) {
-	case "transaction_isolation":
-		return vs.assignTransactionVariable(name, vars.DefaultIsolationName)
-	case "transaction_read_only":
-		return vs.assignTransactionVariable(name, settings.OnOff(vs.state.defaultReadOnly()))
-	case "transaction_deferrable":
-		return vs.assignTransactionVariable(name, settings.OnOff(vars.DefaultDeferrable))
 	case "session_authorization":
 		return vs.assumeSessionUser(vs.state.loginRole(), local)
 	case "role":
@@ -220,6 +218,12 @@ func (vs *Variables) SetSetting(name, value string, local bool) (string, error) 
 		return "", err
 	}
 	return vs.Get(name)
+}
+
+// isTransactionVariable reports whether a variable is a mode of the open transaction.
+func isTransactionVariable(name string) bool {
+	return strings.EqualFold(name, "transaction_isolation") || strings.EqualFold(name, "transaction_read_only") ||
+		strings.EqualFold(name, "transaction_deferrable")
 }
 
 // assignTransactionVariable sets transaction_isolation or a similar variable, which changes the open transaction.

@@ -118,7 +118,7 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		return types.NewBytes(b), err
 	},
 	"lowrite(int4, bytea) volatile returns int4": func(fs *Files, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		f, err := fs.writableFile(args[0])
+		f, err := fs.writableFile("lowrite()", args[0])
 		if err != nil {
 			return types.Null, err
 		}
@@ -145,8 +145,12 @@ var Functions = map[string]func(*Files, *expr.EvalContext, []types.Datum) (types
 		}
 		return types.NewInt(f.offset), nil
 	},
-	"lo_truncate(int4, int4) volatile returns int4":   (*Files).truncateFile,
-	"lo_truncate64(int4, int8) volatile returns int4": (*Files).truncateFile,
+	"lo_truncate(int4, int4) volatile returns int4": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		return fs.truncateFile("lo_truncate()", ec, args)
+	},
+	"lo_truncate64(int4, int8) volatile returns int4": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+		return fs.truncateFile("lo_truncate64()", ec, args)
+	},
 	"lo_get(oid) (oid, int8, int4) volatile returns bytea": func(fs *Files, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		f, err := fs.openLargeObject(catalog.ID(args[0].OID()), false)
 		if err != nil {
@@ -285,7 +289,11 @@ func (fs *Files) descriptor(fd types.Datum) (*file, error) {
 	return nil, sqlstate.New(sqlstate.UndefinedObject, "invalid large-object descriptor: %d", fd.Int())
 }
 
-func (fs *Files) writableFile(fd types.Datum) (*file, error) {
+// writableFile is like descriptor for a function that writes. The transaction may have become read-only since lo_open.
+func (fs *Files) writableFile(function string, fd types.Datum) (*file, error) {
+	if fs.state.ReadOnly() {
+		return nil, session.ReadOnlyError(function)
+	}
 	f, err := fs.descriptor(fd)
 	if err == nil && !f.writes {
 		err = sqlstate.New(sqlstate.ObjectNotInPrereqState, "large object descriptor %d was not opened for writing", fd.Int())
@@ -391,8 +399,8 @@ func (fs *Files) seek64(ec *expr.EvalContext, args []types.Datum) (types.Datum, 
 	return types.NewInt(to), nil
 }
 
-func (fs *Files) truncateFile(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-	f, err := fs.writableFile(args[0])
+func (fs *Files) truncateFile(function string, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
+	f, err := fs.writableFile(function, args[0])
 	if err != nil {
 		return types.Null, err
 	}

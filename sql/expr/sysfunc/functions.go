@@ -321,7 +321,7 @@ func refuse[S any](signature string) []*expr.Function {
 
 // satisfiesHashPartition implements satisfies_hash_partition(table, modulus, remainder, key...).
 func (c *call) satisfiesHashPartition() (types.Datum, error) {
-	if c.args[0].IsNull() || c.args[1].IsNull() || c.args[2].IsNull() {
+	if c.args[0].IsNull() || c.args[1].IsNull() || c.args[2].IsNull() || c.typed.Variadic && c.args[3].IsNull() {
 		return types.False, nil
 	}
 	var of []types.OID

@@ -42,8 +42,11 @@ func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
 	hasArgs := t.OID == types.OIDRegprocedure || t.OID == types.OIDRegoperator
 	if hasArgs {
 		open := strings.IndexByte(quote.Mask(text), '(')
-		if open < 0 || !strings.HasSuffix(text, ")") {
+		if open < 0 {
 			return 0, sqlstate.New(sqlstate.InvalidTextRepresentation, "expected a left parenthesis")
+		}
+		if !strings.HasSuffix(text, ")") {
+			return 0, sqlstate.New(sqlstate.InvalidTextRepresentation, "expected a right parenthesis")
 		}
 		list, argTypes = text[:open], text[open+1:len(text)-1]
 	}

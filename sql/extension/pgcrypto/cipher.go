@@ -16,7 +16,7 @@ import (
 )
 
 // cipherName matches algorithm[-mode][/pad:padding].
-var cipherName = regexp.MustCompile(`^(aes|rijndael|bf|blowfish|des|3des|cast5)(?:-(cbc|ecb))?(?:/pad:(pkcs|none))?$`)
+var cipherName = regexp.MustCompile(`^(aes|rijndael|bf|blowfish|des|3des|cast5)(?:-(cbc|ecb|cfb))?(?:/pad:(pkcs|none))?$`)
 
 // blockCipher is a cipher with its key, mode and padding.
 type blockCipher struct {
@@ -34,6 +34,9 @@ func cryptBlocks(ec *expr.EvalContext, function string, data, key, iv []byte, na
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "Cannot use \"%s\": No such cipher algorithm", name)
 	}
 	algorithm, mode, padding := m[1], m[2], m[3]
+	if mode == "cfb" {
+		return types.Null, sqlstate.Unsupported("the cipher mode CFB")
+	}
 	block, err := newBlock(function, algorithm, key)
 	if err != nil {
 		return types.Null, err

@@ -50,7 +50,7 @@ func genSalt(algorithm string, rounds int64) (types.Datum, error) {
 			salt = append(salt, cryptAlphabet[b&63])
 		}
 		return types.NewString(string(salt)), nil
-	case "des", "xdes":
+	case "des", "xdes", "sha256crypt", "sha512crypt":
 		return types.Null, sqlstate.Unsupported("crypt with %s", strings.ToLower(algorithm))
 	}
 	return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "gen_salt: Unknown salt algorithm")
@@ -63,6 +63,10 @@ func crypt(ec *expr.EvalContext, password, salt types.Datum) (types.Datum, error
 	case strings.HasPrefix(s, "$1$"):
 		s, _, _ = strings.Cut(s[3:], "$")
 		return md5Crypt(ec, password.Bytes(), s[:min(len(s), md5SaltBytes)])
+	case strings.HasPrefix(s, "$5$"):
+		return types.Null, sqlstate.Unsupported("crypt with sha256crypt")
+	case strings.HasPrefix(s, "$6$"):
+		return types.Null, sqlstate.Unsupported("crypt with sha512crypt")
 	case len(s) < 2:
 		return types.Null, sqlstate.New(sqlstate.InvalidParameterValue, "invalid salt")
 	}

@@ -512,6 +512,12 @@ func resultCast(cat CastLookup, from, to *types.T) (c ResultCast, ok bool) {
 	return ResultCast{Fn: fn}, ok && context != types.CastExplicit
 }
 
+// ErrNoResult is the error for an SQL function that has a result type, but does not end with a statement that returns rows.
+func ErrNoResult(result *types.T) error {
+	return sqlstate.New(sqlstate.InvalidFunctionDefinition, "return type mismatch in function declared to return %s", result.Plain()).
+		WithDetail("Function's final statement must be SELECT or INSERT/UPDATE/DELETE/MERGE RETURNING.")
+}
+
 // RoutineCasts returns the conversions from the columns of a body's last statement to the result type of f. whole means that the
 // statement has a single column, which is the record to return. In a procedure, such a column is the value of the only OUT
 // parameter instead. A record without declared columns accepts any columns. If the types do not fit, the error is 42P13.

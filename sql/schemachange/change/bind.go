@@ -158,6 +158,8 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "system column %q reference in check constraint is invalid", system).At(int(exprs[i].Position()))
 		case system != "" && (what == "index expressions" || what == "index predicates"):
 			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "index creation on system columns is not supported")
+		case system != "" && in == "statistics expression":
+			return nil, sqlstate.New(sqlstate.FeatureNotSupported, "statistics creation on system columns is not supported")
 		case system != "":
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use system column %q in %s", system, in).At(int(exprs[i].Position()))
 		}

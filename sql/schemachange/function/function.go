@@ -453,8 +453,7 @@ func functionBody(x *change.Txn, f *catalog.Function, stmt *ast.CreateFunction) 
 		return nil
 	}
 	if last == nil || last.Result == nil {
-		return badFunction("return type mismatch in function declared to return %s", f.Result.Plain()).
-			WithDetail("Function's final statement must be SELECT or INSERT/UPDATE/DELETE/MERGE RETURNING.")
+		return bind.ErrNoResult(f.Result)
 	}
 	_, _, err := bind.RoutineCasts(x.Catalog, f, resultType(f), last.Result)
 	return err

@@ -296,8 +296,20 @@ func relatedName(d *ast.DefinitionItem) ast.ObjectName {
 	return name
 }
 
-// linkOperator makes o the commutator and negator of its own commutator and negator, unless they already have others.
+// linkOperator makes o the commutator and negator of its own commutator and negator. It fails if they already have others.
 func linkOperator(x *change.Txn, o *catalog.Operator) error {
+	taken := func(link string, other *catalog.Operator, by catalog.ID) error {
+		if third := x.Catalog.OperatorByID(by); third != nil {
+			return badFunction("%s operator %s is already the %s of operator %s", link, other.Name, link, third.Name)
+		}
+		return badFunction("%s operator %s is already the %s of operator %d", link, other.Name, link, by)
+	}
+	if other := x.Catalog.OperatorByID(o.Commutator); other != nil && other.Commutator != 0 && other.Commutator != o.ID {
+		return taken("commutator", other, other.Commutator)
+	}
+	if other := x.Catalog.OperatorByID(o.Negator); other != nil && other.Negator != 0 && other.Negator != o.ID {
+		return taken("negator", other, other.Negator)
+	}
 	return changeLinks(x, o, func(other *catalog.Operator) bool {
 		changed := false
 		if other.ID == o.Commutator && other.Commutator == 0 {

@@ -176,6 +176,9 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 	if !x.Session.Alone() {
 		return reindexInBlock(stmt)
 	}
+	if stmt.Kind == "SYSTEM" && how.concurrently {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot reindex system catalogs concurrently")
+	}
 	within := func(*catalog.Table) bool { return true }
 	if stmt.Kind == "SCHEMA" {
 		schema, err := x.Catalog.Schema(x.Ctx, stmt.Name.Name)

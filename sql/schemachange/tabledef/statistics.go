@@ -67,6 +67,8 @@ func CreateStatistics(x *change.Txn, stmt *ast.CreateStatistics) error {
 		}
 		c, _, ok := t.ColumnByName(e.Column)
 		switch {
+		case !ok && catalog.SystemColumn(e.Column) != nil:
+			return sqlstate.New(sqlstate.FeatureNotSupported, "statistics creation on system columns is not supported")
 		case !ok:
 			return sqlstate.New(sqlstate.UndefinedColumn, "column %q does not exist", e.Column)
 		case !c.Type.Orderable():

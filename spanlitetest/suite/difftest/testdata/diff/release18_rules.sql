@@ -61,3 +61,21 @@ select array_types();
 select regexp_like(pattern => 'A', string => 'a', flags => 'i'), regexp_count(string => 'aaa', pattern => 'a', start => 2);
 select regexp_replace('aaa', 'a', replacement => 'b', flags => 'g'), regexp_replace('aaa', 'a', 'b', start => 2, "N" => 2);
 select regexp_substr('abab', '(a)b', start => 1, "N" => 2, flags => '', subexpr => 1), regexp_instr('abab', 'b', start => 1, "N" => 2, endoption => 1);
+-- The modes of a transaction cannot be reset, or set for one function.
+reset transaction_isolation;
+set transaction_deferrable to default;
+begin read only;
+reset transaction_read_only;
+rollback;
+create function only_reads() returns int language sql set transaction_read_only = on as 'select 2';
+-- An operator is the commutator or negator of only one other.
+create operator <<< (leftarg = int, rightarg = int, function = int4lt, commutator = >>>, negator = >>>=);
+create operator <<<< (leftarg = int, rightarg = int, function = int4lt, commutator = <<<);
+create operator <<<< (leftarg = int, rightarg = int, function = int4lt, negator = <<<);
+-- Statistics have no system columns, and system catalogs have no concurrent REINDEX.
+create statistics on x, xmin from b;
+create statistics on (tableoid::text) from b;
+reindex (concurrently) system;
+select message from pg_input_error_info('length(text', 'regprocedure');
+create table hashed (n int) partition by hash (n);
+select satisfies_hash_partition('hashed'::regclass, 2, 1, variadic null::int[]);
