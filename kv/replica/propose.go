@@ -188,7 +188,7 @@ func (r *Replica) addLost(c lostCommand) {
 	r.mu.Unlock()
 	if applied {
 		c.release(r)
-	} else if f := r.refuse.Load(); f != nil && f.final {
+	} else if f := r.refuse.Load(); f != nil && !isFrozenError(f.err) {
 		// The replica was shut before the command was recorded. The requests that wait for its latches will be refused.
 		r.releaseLostBefore(forever)
 	} else if l := r.Lease(); l.Term != c.term {

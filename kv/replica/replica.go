@@ -103,8 +103,6 @@ type groupBox struct{ g Group }
 // refusal is the reason for which no request is served.
 type refusal struct {
 	err error
-	// final says that the replica will never serve again.
-	final bool
 }
 
 // New returns a replica with the state in the engine. If there is none, the replica is uninitialised and receives its state with
@@ -154,10 +152,8 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 func (r *Replica) setFrozen(frozen bool) {
 	if frozen {
 		r.refuse.CompareAndSwap(nil, &refusal{err: &kv.UnavailableError{RangeID: r.cfg.RangeID, Cause: errFrozen}})
-	} else if old := r.refuse.Load(); old != nil {
-		if e, ok := old.err.(*kv.UnavailableError); ok && e.Cause == errFrozen {
-			r.refuse.CompareAndSwap(old, nil)
-		}
+	} else if old := r.refuse.Load(); old != nil && isFrozenError(old.err) {
+		r.refuse.CompareAndSwap(old, nil)
 	}
 }
 
@@ -258,7 +254,7 @@ func (r *Replica) Shut() {
 }
 
 func (r *Replica) shut(err error) {
-	r.refuse.Store(&refusal{err: err, final: true})
+	r.refuse.Store(&refusal{err: err})
 	r.p.LeaseEnded(err)
 	r.releaseLostBefore(forever)
 	r.wakeLeaseWaiters()
