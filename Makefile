@@ -110,7 +110,8 @@ sim: overlay      ## one simulated cluster, exactly as SEED has determined it; F
 	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run '^$(SIM_TEST)$$' ./spanlitetest/suite/sim -soak.seed=$(or $(SEED),1) $(FLAGS)
 
 mutations: overlay ## builds that lack one protection each: the checkers must notice
-	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run 'TestSameCourse|TestMutations/($(value MUTATIONS))' ./spanlitetest/suite/sim ./spanlitetest/suite/sim/interleave ./spanlitetest/suite/testcluster $(FLAGS)
+	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run 'TestSameCourse|TestMutations/($(value MUTATIONS))' \
+	  $(addprefix ./spanlitetest/suite/,sim sim/interleave testcluster difftest) ./server/backup $(FLAGS)
 
 bench: $(if $(SPANLITE),,build) ## Spanlite and PostgreSQL 18 in turn, on the lines that match LINES (docs/benchmarks.md)
 	@$(GO) build -o bin/bench ./cmd/bench

@@ -1,7 +1,7 @@
 package invariant
 
-// Mutation is the name of a protection that a build with the tag "mutation" can disable. This proves that the checkers of
-// spanlitetest/suite/sim detect the missing protection. In all other builds, Mutated always returns false and costs nothing.
+// Mutation is the name of a protection that a build with the tag "mutation" can disable. This proves that the checkers
+// detect the missing protection. In all other builds, Mutated always returns false and costs nothing.
 type Mutation string
 
 // The mutations.
@@ -59,6 +59,14 @@ const (
 	TrustPremises Mutation = "trust-premises"
 	// TrustStores accepts a store that lacks a start of its node, or a part of one.
 	TrustStores Mutation = "trust-stores"
+	// DropUnmatchedRows turns an outer join into an inner join below IS NULL, as it may below IS NOT NULL.
+	DropUnmatchedRows Mutation = "drop-unmatched-rows"
+	// SkipMoveTriggers moves a row to another partition without its BEFORE DELETE triggers.
+	SkipMoveTriggers Mutation = "skip-move-triggers"
+	// IgnoreRangeDeletions restores rows although a later layer of the backup deletes their span.
+	IgnoreRangeDeletions Mutation = "ignore-range-deletions"
+	// SkipLastChanges promotes a standby without the changes between its last round and the fence.
+	SkipLastChanges Mutation = "skip-last-changes"
 )
 
 // Mutations has the mutations that the simulator detects.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -192,5 +193,5 @@ func (ds *rangeDeletions) dropBefore(key keys.Key) {
 // cover reports whether a deletion is newer than r.
 func (ds *rangeDeletions) cover(r *Record) bool {
 	ds.dropBefore(r.Key)
-	return slices.ContainsFunc(*ds, func(d rangeDeletion) bool { return d.ts > r.TS })
+	return slices.ContainsFunc(*ds, func(d rangeDeletion) bool { return d.ts > r.TS }) && !invariant.Mutated(invariant.IgnoreRangeDeletions)
 }

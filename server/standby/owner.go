@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
@@ -225,6 +226,9 @@ func (o *owner) round(ctx context.Context) error {
 	defer cancel()
 	if upTo, err = peer.Call[hlc.Timestamp](ctx, r.send, r.addr, callFence, o.n.card()); err != nil {
 		return err
+	}
+	if invariant.Mutated(invariant.SkipLastChanges) {
+		upTo = o.s.Moment
 	}
 	return o.advance(ctx, r, upTo, true)
 }

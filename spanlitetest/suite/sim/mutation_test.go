@@ -3,10 +3,7 @@
 package sim
 
 import (
-	"flag"
 	"fmt"
-	"os"
-	"os/exec"
 	"runtime"
 	"slices"
 	"strings"
@@ -54,9 +51,6 @@ func distant(level history.Level, faults ...Fault) Config {
 	return Config{Level: level, Faults: faults, Relay: true, Regions: 3, Distance: distanceMax}
 }
 
-// mutationSeeds is the number of runs in which a mutation must be detected.
-const mutationSeeds = 20
-
 // mutate disables a protection until the test ends, and returns the run with a seed.
 func mutate(t *testing.T, m invariant.Mutation) func(seed uint64) *Result {
 	cfg, ok := mutants[m]
@@ -81,14 +75,14 @@ func TestMutations(t *testing.T) {
 	for _, m := range invariant.Mutations {
 		t.Run(string(m), func(t *testing.T) {
 			run := mutate(t, m)
-			for seed := uint64(1); seed <= mutationSeeds; seed++ {
+			for seed := uint64(1); seed <= soak.MutationSeeds; seed++ {
 				if r := run(seed); len(r.Anomalies) > 0 {
 					t.Logf("caught with seed %d: %s", seed, verdict(r))
 					repeat(t, m, seed, verdict(r), repeats)
 					return
 				}
 			}
-			t.Errorf("not caught in %d runs", mutationSeeds)
+			t.Errorf("not caught in %d runs", soak.MutationSeeds)
 		})
 	}
 }
@@ -113,9 +107,8 @@ func repeat(t *testing.T, m invariant.Mutation, seed uint64, want string, times 
 	g.SetLimit(runtime.NumCPU())
 	for range times {
 		g.Go(func() error {
-			cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestMutant$", "-test.v", "-mutation="+string(m), fmt.Sprint("-soak.seed=", seed))
-			out, err := cmd.CombinedOutput()
-			if err == nil && strings.Contains(string(out), want) {
+			out, err := soak.RunMutant(t, "TestMutant", m, seed)
+			if err == nil && strings.Contains(out, want) {
 				same.Add(1)
 			} else {
 				t.Logf("another course (%v): %.500s", err, out)
@@ -128,15 +121,13 @@ func repeat(t *testing.T, m invariant.Mutation, seed uint64, want string, times 
 	require.GreaterOrEqual(t, 100*int(same.Load()), 95*times)
 }
 
-var mutation = flag.String("mutation", "", "the mutation of TestMutant")
-
 // TestMutant runs a seed with the mutation of the flag, and logs the result.
 func TestMutant(t *testing.T) {
-	if *mutation == "" {
-		t.Skip("needs -mutation")
+	if soak.Mutation == "" {
+		t.Skip("needs -soak.mutation")
 	}
 	soak.Rounds(t, 1, func(t *testing.T, seed uint64) {
-		r := mutate(t, invariant.Mutation(*mutation))(seed)
+		r := mutate(t, soak.Mutation)(seed)
 		t.Log(verdict(r))
 		t.Log(r)
 	})

@@ -8,10 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
 
-// TestMutations shows that TestHotRowLosesLeader depends on the check of premises.
 func TestMutations(t *testing.T) {
+	soak.RequireCaught(t, "TestStandby", invariant.SkipLastChanges)
+	// TestHotRowLosesLeader depends on the check of premises.
 	t.Run(string(invariant.TrustPremises), func(t *testing.T) {
 		invariant.Mutate(invariant.TrustPremises)
 		defer invariant.Mutate("")

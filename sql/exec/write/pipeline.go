@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -150,8 +151,10 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 	if leaves, err := p.leave(c); !leaves || err != nil {
 		return true, err
 	}
-	if ok, err = p.beforeRow(c, catalog.TriggerDelete); !ok {
-		return false, err
+	if !invariant.Mutated(invariant.SkipMoveTriggers) {
+		if ok, err = p.beforeRow(c, catalog.TriggerDelete); !ok {
+			return false, err
+		}
 	}
 	if p.writtenByFunction(c.key) { // the error of the delete comes before those of the insert
 		if err := p.checkOld(c); err != nil {

@@ -3,6 +3,7 @@ package opt
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
@@ -44,7 +45,7 @@ func rejectsNull(e expr.Expr, cols plan.ColSet) bool {
 		}
 		return nullIfNull(e, cols)
 	case *expr.IsNull:
-		return e.Not && nullIfNull(e.Arg, cols)
+		return (e.Not || invariant.Mutated(invariant.DropUnmatchedRows)) && nullIfNull(e.Arg, cols)
 	case *expr.IsTruth:
 		return !e.Not && e.Want != expr.IsUnknown && nullIfNull(e.Arg, cols)
 	case *expr.ScalarArray:

@@ -1,0 +1,15 @@
+//go:build mutation
+
+package difftest
+
+import (
+	"testing"
+
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
+)
+
+func TestMutations(t *testing.T) {
+	soak.RequireCaught(t, "TestPlans", invariant.DropUnmatchedRows)
+	soak.RequireCaught(t, "TestWrites", invariant.SkipMoveTriggers)
+}
