@@ -181,7 +181,12 @@ func (b *binder) indexExprs(r *plan.Relation) {
 		if !x.State.Readable() {
 			continue
 		}
+		// A child that is read through its parent lacks its own columns.
+		lacks := func(n catalog.AttNum) bool { return r.Cols[r.Table.MustOrdinal(n)] == plan.NoCol }
 		bind := func(e *catalog.Expr) expr.Expr {
+			if slices.ContainsFunc(e.Columns, lacks) {
+				return nil
+			}
 			bound, err := b.stored(e.SQL, inIndexPred, r.Table, b.rowItem(r.Table, r.Table.Name, r.Cols, nil))
 			if err != nil {
 				return nil
@@ -207,6 +212,9 @@ func (b *binder) indexExprs(r *plan.Relation) {
 			}
 			if key.Expr != nil {
 				r.IndexExprs[x.ID][j] = bind(key.Expr)
+				continue
+			}
+			if lacks(key.Num) {
 				continue
 			}
 			args := []expr.Expr{b.md.Ref(r.Cols[r.Table.MustOrdinal(key.Num)]), expr.NewConst(types.Text, types.NewString(key.Order.Locale))}
