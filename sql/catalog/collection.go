@@ -43,8 +43,8 @@ type Collection struct {
 	root  *Collection
 	// shared are descriptors that must not be dropped until the transaction ends.
 	shared []ID
-	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
-	reshaped []ID
+	// reshaped and redefined are objects whose types have changed since the last call of HoldersOfChanged.
+	reshaped, redefined []ID
 	// epochs is src if src counts the node's catalog leases, and nil otherwise. epoch is the number of leases at the start of the
 	// transaction.
 	epochs interface{ Epoch() uint64 }
@@ -152,7 +152,7 @@ func (c *Collection) Reset(txn Txn) {
 	if c.epochs != nil {
 		c.epoch = c.epochs.Epoch()
 	}
-	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
+	c.changeIndex, c.reshaped, c.redefined, c.growth = changeIndex{}, nil, nil, 0
 	c.shared, c.ids = nil, idBlock{}
 }
 

@@ -211,9 +211,7 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	if old == nil && ch.orig != nil && c.changed[h.ID] == nil {
 		old = ch.orig
 	}
-	if !sameRowType(old, d) {
-		c.reshaped = append(c.reshaped, h.ID)
-	}
+	c.noteTypeChange(old, d)
 	row := EncodeDescriptor(d)
 	if len(row) > descriptorBytesMax {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "definition of %q is too large", h.Name).
@@ -420,7 +418,7 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 		return nil
 	}
 	changed := c.changed
-	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
+	c.changeIndex, c.reshaped, c.redefined, c.growth = changeIndex{}, nil, nil, 0
 	for id, ch := range changed {
 		value, ok := stored[id]
 		if _, unreadable := ch.orig.(*Unreadable); ok && unreadable {

@@ -61,7 +61,10 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 	if err := object.RecordMembers(x, stmt, changes); err != nil {
 		return err
 	}
-	if err := datatype.Retype(x); err != nil || !x.Events.Watched {
+	if err := datatype.Retype(x); err != nil {
+		return err
+	}
+	if err := table.AdaptRowIndexes(x, changes); err != nil || !x.Events.Watched {
 		return err
 	}
 	if err := function.FireDrop(x, stmt, frozen); err != nil {

@@ -49,6 +49,15 @@ func (t *T) Contains(oid OID) bool {
 	return t.ContainsFunc(func(part *T) bool { return part.OID == oid })
 }
 
+// Contained returns t and all types that it contains, in depth-first order.
+func (t *T) Contained() (parts []*T) {
+	t.ContainsFunc(func(part *T) bool {
+		parts = append(parts, part)
+		return false
+	})
+	return parts
+}
+
 // ContainsFunc is like Contains for the types for which f returns true.
 func (t *T) ContainsFunc(f func(*T) bool) bool {
 	if f(t) {

@@ -40,6 +40,9 @@ func fixedWidth(t *types.T) int {
 	return 0
 }
 
+// SameWidth reports whether a column can change between two types without moving the later columns in stored rows.
+func SameWidth(a, b *types.T) bool { return fixedWidth(a) == fixedWidth(b) }
+
 // LikeStored returns a built-in type whose values have the same width in a row as those of t. A dropped column gets this type,
 // because its own type may be dropped later.
 func LikeStored(t *types.T) *types.T {

@@ -26,6 +26,9 @@ func (e *Node) BeforeCommit(ctx context.Context, coll *catalog.Collection) error
 	if err := e.dropAtCommit(ctx, coll); err != nil {
 		return err
 	}
+	if err := checkEmptiedAtCommit(coll); err != nil {
+		return err
+	}
 	if err := e.shareTemp(ctx, coll); err != nil || coll.Temps().OnlyPrivate() {
 		return err
 	}

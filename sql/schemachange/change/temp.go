@@ -192,6 +192,38 @@ func (x *Txn) DropWithDependents(targets ...catalog.Descriptor) error {
 	return d.Run(true, "")
 }
 
+// checkEmptiedAtCommit returns an error if ON COMMIT DELETE ROWS would remove referenced rows, but not those that reference them.
+func checkEmptiedAtCommit(coll *catalog.Collection) error {
+	var references [][2]catalog.ID // from, to
+	for _, is := range coll.EachChange {
+		for t, _ := is.(*catalog.Table); t != nil && t.Persistence == 't'; t = coll.Table(t.Parent) {
+			for _, fk := range t.ForeignKeys {
+				references = append(references, [2]catalog.ID{t.ID, fk.RefTable})
+			}
+			for _, in := range t.Inbound {
+				references = append(references, [2]catalog.ID{in.Table, t.ID})
+			}
+		}
+	}
+	findLeaf := func(id catalog.ID, emptied bool) *catalog.Table {
+		if root := coll.Table(id); root != nil {
+			for _, t := range coll.WithPartitions(root) {
+				if !t.Partitioned() && (t.OnCommit == catalog.OnCommitDelete) == emptied {
+					return t
+				}
+			}
+		}
+		return nil
+	}
+	for _, r := range references {
+		if from, to := findLeaf(r[0], false), findLeaf(r[1], true); from != nil && to != nil {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
+				WithDetail("Table %q references %q, but they do not have the same ON COMMIT setting.", from.Name, to.Name)
+		}
+	}
+	return nil
+}
+
 var onCommits = map[ast.OnCommit]byte{ast.OnCommitDrop: catalog.OnCommitDrop, ast.OnCommitDeleteRows: catalog.OnCommitDelete}
 
 // MakeTemp sets the persistence and the ON COMMIT action of a new table.

@@ -128,12 +128,9 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		if err != nil {
 			return nil, err
 		}
-		p, err := expr.ToBool(x.Session.EvalContext().Settings, bound[0], "WHERE")
+		p, err := Predicate(x, bound[0])
 		if err != nil {
 			return nil, err
-		}
-		if expr.Has(p, expr.Mutable) {
-			return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index predicate must be marked IMMUTABLE")
 		}
 		stored, uses, err := x.Analyze(t, stmt.Where, types.Bool)
 		if err != nil {
@@ -159,6 +156,15 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 	}
 	ix.ID = uint32(ix.OID)
 	return ix, nil
+}
+
+// Predicate returns e as the condition of a partial index, or an error if it cannot be one.
+func Predicate(x *change.Txn, e expr.Expr) (expr.Expr, error) {
+	p, err := expr.ToBool(x.Session.EvalContext().Settings, e, "WHERE")
+	if err == nil && expr.Has(p, expr.Mutable) {
+		return nil, sqlstate.New(sqlstate.InvalidObjectDefinition, "functions in index predicate must be marked IMMUTABLE")
+	}
+	return p, err
 }
 
 // ErrVirtual is the error for an index or a key on a virtual column. what is a plural, such as "primary keys".

@@ -160,14 +160,13 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) != passDrop })
 	if drops > 0 && len(a.old.InheritedBy) > 0 && from != FromParent {
 		// The children must lose a column or constraint before they get another one with the same name.
-		for _, list := range [][]*ast.AlterAction{actions[:drops], actions[drops:]} {
-			step := *stmt
-			step.Actions = list
-			if err := ApplyActions(x, &step, id, from); err != nil {
-				return err
-			}
-		}
-		return nil
+		return applyInSteps(x, stmt, id, from, actions[:drops], actions[drops:])
+	}
+	adds := slices.ContainsFunc(actions, func(act *ast.AlterAction) bool { return act.Kind == ast.AddColumn })
+	defaults := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) == passSetDefault })
+	if adds && defaults > 0 && (len(a.old.InheritedBy) > 0 || a.old.Partitioned()) && from != FromParent {
+		// The children copy a new column from their parent. It must still have the default for the existing rows.
+		return applyInSteps(x, stmt, id, from, actions[:defaults], actions[defaults:])
 	}
 	for _, act := range actions {
 		if err := a.run(act, stmt.Only); err != nil {
@@ -209,6 +208,18 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 		}
 	}
 	return a.recheckForeignKeys()
+}
+
+// applyInSteps completes each list of actions, also in the children, before it begins the next.
+func applyInSteps(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause, steps ...[]*ast.AlterAction) error {
+	for _, actions := range steps {
+		step := *stmt
+		step.Actions = actions
+		if err := ApplyActions(x, &step, id, from); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // referencedTables returns the other tables that the statement's ADD FOREIGN KEY actions reference. It omits those for which the
@@ -254,8 +265,16 @@ func (a *Alteration) convertedKeys() (list []catalog.InboundKey) {
 			list = append(list, catalog.InboundKey{Table: t.ID, Constraint: fk.OID})
 		}
 	}
-	for _, in := range t.Inbound {
-		if fk := a.Txn.Catalog.Table(in.Table).ForeignKeyByOID(in.Constraint); slices.ContainsFunc(fk.RefColumns, converted) {
+	inbound := t.Inbound
+	if a.cause != FromParent { // otherwise the parent checks its keys, once all partitions are done
+		inbound = a.Txn.Referencing(t)
+	}
+	for _, in := range inbound {
+		fk := a.Txn.Catalog.Table(in.Table).ForeignKeyByOID(in.Constraint)
+		if slices.ContainsFunc(fk.RefColumns, func(n catalog.AttNum) bool {
+			own, _, _ := t.ColumnByName(a.Txn.Catalog.Table(fk.RefTable).Column(n).Name)
+			return converted(own.Num)
+		}) {
 			list = append(list, in)
 		}
 	}
@@ -270,6 +289,9 @@ func (a *Alteration) mayHaveValues(n catalog.AttNum) bool {
 // finish scans or rewrites the rows if necessary, and writes the descriptors.
 func (a *Alteration) finish() error {
 	x, t := a.Txn, a.T
+	if err := a.checkRetyped(); err != nil {
+		return err
+	}
 	if a.rewrite {
 		if err := a.fireRewrite(); err != nil {
 			return err

@@ -322,9 +322,6 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	}
 	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
-	if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
-		return err
-	}
 	if c.Default != nil && c.Identity == 0 {
 		if err := x.CheckDefault(c, c.Default.SQL); err != nil {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %s", c.Name, typ.Plain())
@@ -379,11 +376,48 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			a.check.Checks = append(a.check.Checks, backfill.Check{Name: k.Name})
 		}
 	}
-	if c.Generated == nil { // generated columns are computed from their expression
-		a.compute[c.Num] = e
-	}
+	a.compute[c.Num] = e
 	if !keepsValues(e, a.old.MustOrdinal(c.Num)) {
 		a.converted = append(a.converted, c.Num)
+	}
+	return nil
+}
+
+// checkRetyped returns an error if a definition does not fit the new types of its columns. It follows all actions, because a
+// definition can have several such columns.
+func (a *Alteration) checkRetyped() error {
+	x, t := a.Txn, a.T
+	for _, c := range t.Live {
+		if !a.retyped[c.Name] {
+			continue
+		}
+		if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
+			return err
+		}
+		if c.Generated != nil {
+			if _, err := a.bindGenerated(c); err != nil {
+				return err
+			}
+		}
+		for _, k := range t.Checks {
+			if slices.Contains(k.Expr.Columns, c.Num) {
+				if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
+					return err
+				}
+			}
+		}
+		for ix := range t.AllIndexes {
+			if ix.Predicate == nil || !ix.Uses(c.Num) {
+				continue
+			}
+			bound, err := x.BindStored(t, "index predicates", ix.Predicate.SQL)
+			if err != nil {
+				return err
+			}
+			if _, err := index.Predicate(x, bound[0]); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
 }

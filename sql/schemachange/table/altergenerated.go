@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
@@ -65,18 +66,26 @@ func (a *Alteration) regenerate(c *catalog.Column) error {
 	return nil
 }
 
+// bindGenerated returns the value of a generated column, over the new version of the table.
+func (a *Alteration) bindGenerated(c *catalog.Column) (expr.Expr, error) {
+	bound, err := a.Txn.BindStored(a.T, "column generation expressions", c.Generated.SQL)
+	if err != nil {
+		return nil, err
+	}
+	e, err := expr.NewAssignment(a.Txn.Session.EvalContext().Settings, bound[0], c.Type, c.Name)
+	if err != nil {
+		return nil, sqlstate.New(sqlstate.DatatypeMismatch, "generation expression for column %q cannot be cast automatically to type %s", c.Name, c.Type.Plain())
+	}
+	return e, nil
+}
+
 // retypeVirtual completes SET DATA TYPE for a virtual column.
 func (a *Alteration) retypeVirtual(c *catalog.Column) error {
 	if err := tabledef.CheckVirtualType(c); err != nil {
 		return err
 	}
-	bound, err := a.Txn.BindStored(a.T, "column generation expressions", c.Generated.SQL)
-	if err != nil {
-		return err
-	}
-	if _, err := expr.NewAssignment(a.Txn.Session.EvalContext().Settings, bound[0], c.Type, c.Name); err != nil {
-		return sqlstate.New(sqlstate.DatatypeMismatch, "generation expression for column %q cannot be cast automatically to type %s", c.Name, c.Type.Plain())
-	}
+	// The rows have a place for the column, although it is always NULL.
+	a.rewrite = a.rewrite || !rowenc.SameWidth(a.old.Column(c.Num).Type, c.Type)
 	return a.regenerate(c)
 }
 

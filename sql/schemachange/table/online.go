@@ -3,7 +3,6 @@ package table
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -262,21 +261,14 @@ func (a *Alteration) rewriteRows() error {
 			r.Compute[n] = e
 		}
 	}
-	for i := range t.Columns {
-		c := &t.Columns[i]
-		if c.Dropped || c.Generated == nil || c.Virtual {
-			continue
-		}
-		// An unchanged generated column keeps its values, because the columns that it depends on cannot have changed.
-		if was := a.old.Column(c.Num); was != nil && was.Generated != nil && was.Type.Identical(c.Type) && !slices.Contains(a.generated, c.Num) {
-			continue
-		}
-		bound, err := x.BindStored(t, "column generation expressions", c.Generated.SQL)
-		if err != nil {
-			return err
-		}
-		if r.Generated[c.Num], err = expr.NewAssignment(x.Session.EvalContext().Settings, bound[0], c.Type, c.Name); err != nil {
-			return err
+	// Other generated columns keep their values. As in PostgreSQL, a new type only converts them.
+	for _, n := range a.generated {
+		if c := t.Column(n); !c.Virtual {
+			e, err := a.bindGenerated(c)
+			if err != nil {
+				return err
+			}
+			r.Generated[n] = e
 		}
 	}
 	// The ordinals of columns may have changed since the checks were bound.

@@ -224,10 +224,6 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 	if t.Persistence == 'p' && ref.Persistence == 'u' {
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "constraints on permanent tables may reference only permanent tables")
 	}
-	if ref.OnCommit == catalog.OnCommitDelete && t.OnCommit != catalog.OnCommitDelete && t.OnCommit != catalog.OnCommitDrop && !ref.Partitioned() {
-		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
-			WithDetail("Table %q references %q, but they do not have the same ON COMMIT setting.", t.Name, ref.Name)
-	}
 	fk := catalog.ForeignKey{Name: k.Name, Columns: nums, RefTable: ref.ID, OnUpdate: fkActions[r.OnUpdate], OnDelete: fkActions[r.OnDelete],
 		MatchFull: r.Match == ast.MatchFull, NotValid: k.NotValid || k.NotEnforced, NotEnforced: k.NotEnforced, Period: k.Period,
 		Deferrable: k.Deferral.Deferrable || k.Deferral.Deferred, Deferred: k.Deferral.Deferred}
@@ -434,7 +430,7 @@ func newKeyColumns(x *change.Txn, fk *catalog.ForeignKey, from, to *catalog.Colu
 	return nil
 }
 
-// CheckKeyTypes calls KeyTypes for all foreign keys that contain c, whose type has changed.
+// CheckKeyTypes returns an error if a foreign key that contains c does not fit its new type.
 func CheckKeyTypes(x *change.Txn, t *catalog.Table, c *catalog.Column) error {
 	check := func(from *catalog.Table, fk *catalog.ForeignKey, to *catalog.Table) error {
 		for i, n := range fk.Columns {
@@ -442,7 +438,7 @@ func CheckKeyTypes(x *change.Txn, t *catalog.Table, c *catalog.Column) error {
 			if a != c && b != c {
 				continue
 			}
-			if err := KeyTypes(fk.Name, a, b); err != nil {
+			if err := newKeyColumns(x, fk, a, b); err != nil {
 				return err
 			}
 		}

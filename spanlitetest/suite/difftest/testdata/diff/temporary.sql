@@ -124,3 +124,8 @@ drop sequence lasting;
 create temp table emptied_parent (a int primary key) on commit delete rows;
 create temp table emptied_child (a int references emptied_parent) on commit delete rows;
 create temp table kept_child (a int references emptied_parent);
+create temp table split_child (a int references emptied_parent) partition by list (a) on commit delete rows;
+create temp table kept_part partition of split_child default;
+create temp table split_parent (a int primary key) partition by list (a);
+create temp table emptied_part partition of split_parent default on commit delete rows;
+create temp table kept_child (a int references split_parent);

@@ -175,3 +175,18 @@ create table with_oid (a int, b int generated always as (tableoid::int * 0 + a) 
 insert into with_oid values (1);
 alter table with_oid alter b type numeric;
 table with_oid;
+
+-- A type of another width leaves the values of the later columns alone.
+create table shifted (id int primary key, v int generated always as (id * 2) virtual not null, a int, b text, c int);
+insert into shifted (id, a, b, c) values (1, 100, 'text', 300);
+alter table shifted alter v type bigint;
+table shifted;
+alter table shifted alter v type numeric;
+table shifted;
+alter table shifted alter v type text;
+table shifted;
+alter table shifted alter v type smallint;
+table shifted;
+alter table shifted alter v type bigint, drop a;
+alter table shifted drop v;
+table shifted;

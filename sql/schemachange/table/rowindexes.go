@@ -1,0 +1,129 @@
+package table
+
+import (
+	"slices"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/schemachange/backfill"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/index"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// A row type gains and loses fields without a rewrite. But an expression over such a row, such as "r IS NOT NULL", can then have
+// another result. Writers find the old entries of an index by computing them again, so they would leave these entries behind.
+
+// AdaptRowIndexes rebuilds the indexes that compute from rows whose fields a statement has changed. It returns an error if a key
+// cannot have the new fields. The types in all descriptors must be current.
+func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
+	for was, is := range changes.All {
+		old, _ := was.(*catalog.Table)
+		t, _ := is.(*catalog.Table)
+		if old == nil || t == nil || sameFields(catalog.RowType(old), catalog.RowType(t)) {
+			continue
+		}
+		for ix := range t.AllIndexes {
+			before := old.IndexByOID(ix.OID)
+			if before == nil {
+				continue
+			}
+			keepsEntries := before.ID == ix.ID
+			if keepsEntries {
+				if err := checkKeyFields(x, before, ix); err != nil {
+					return err
+				}
+			}
+			reshaped := func(n catalog.AttNum) bool { return keepsEntries && !sameFields(old.Column(n).Type, t.Column(n).Type) }
+			stale := func(e *catalog.Expr) bool { return hasWholeRow(e) || slices.ContainsFunc(e.Columns, reshaped) }
+			if !slices.ContainsFunc(expressionsOf(before), stale) {
+				continue
+			}
+			if err := change.Edit(x, t.ID, func(t *catalog.Table) error { return rebuildRowIndex(x, t, t.IndexByOID(ix.OID)) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// sameFields reports whether no field was added to or dropped from a type, at any level.
+func sameFields(a, b *types.T) bool {
+	numbers := func(t *types.T) (list []int16) {
+		for _, part := range t.Contained() {
+			for _, f := range part.Fields {
+				list = append(list, f.Num)
+			}
+		}
+		return list
+	}
+	return slices.Equal(numbers(a), numbers(b))
+}
+
+// checkKeyFields returns an error if an index cannot compare the new fields of its keys.
+func checkKeyFields(x *change.Txn, before, ix *catalog.Index) error {
+	for i, k := range ix.Columns {
+		was := before.Columns[i].Type
+		if was == nil || sameFields(was, k.Type) {
+			continue
+		}
+		needsWeights := (ix.Unique || ix.Constraint != 0) && index.Nondeterministic(x, was) == nil && index.Nondeterministic(x, k.Type) != nil
+		if needsWeights || rowenc.Indexable(was) && !rowenc.Indexable(k.Type) {
+			return sqlstate.Unsupported("adding this column to a type whose values are keys of index %q", ix.Name).
+				WithHint("Drop the index or its constraint first.")
+		}
+	}
+	return nil
+}
+
+// expressionsOf returns the predicate of an index, and its keys that are not columns.
+func expressionsOf(ix *catalog.Index) (list []*catalog.Expr) {
+	if ix.Predicate != nil {
+		list = append(list, ix.Predicate)
+	}
+	for _, k := range ix.Columns {
+		if k.Num == 0 && k.Expr != nil {
+			list = append(list, k.Expr)
+		}
+	}
+	return list
+}
+
+func hasWholeRow(e *catalog.Expr) (found bool) {
+	tree, _ := ast.Decode(e.SQL)
+	ast.EachNode(tree, func(n any) {
+		c, ok := n.(*ast.RowColumn)
+		found = found || ok && c.Num == 0
+	})
+	return found
+}
+
+func rebuildRowIndex(x *change.Txn, t *catalog.Table, ix *catalog.Index) error {
+	if x.Catalog.OtherTemp(t) {
+		return catalog.ErrOtherTemp()
+	}
+	if ix.State.Changing() {
+		return sqlstate.New(sqlstate.ObjectInUse, "cannot change the fields of a row type while index %q is being built or dropped", ix.Name)
+	}
+	for _, e := range expressionsOf(ix) { // a whole row also has the new columns
+		bound, err := x.BindStored(t, "index expressions", e.SQL)
+		if err != nil {
+			return err
+		}
+		e.Columns = x.RowExpr(t, bound[0], e.SQL, nil).Columns
+	}
+	if slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Virtual && ix.Uses(c.Num) }) {
+		return index.ErrVirtual("indexes")
+	}
+	if !ix.State.Readable() {
+		return nil // REINDEX builds it
+	}
+	id, err := x.NewID()
+	if err != nil {
+		return err
+	}
+	ix.ID = uint32(id)
+	return backfill.Build(x.Ctx, x.Rows(), t, ix)
+}
