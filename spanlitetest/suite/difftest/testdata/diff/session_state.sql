@@ -62,6 +62,7 @@ select children() from one;
 drop table child;
 select children() from one;
 select setseed(0.5) from one;
+-- @direct PostgreSQL does not define whether a scrollable cursor calls a volatile function again
 select random() from one;
 begin;
 set local app.tenant = 'c';
