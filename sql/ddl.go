@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -128,7 +129,7 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		if err := d.checkDropped(used); err != nil {
 			return err
 		}
-		return d.checkFamilies(st, families)
+		return cmp.Or(d.checkFamilies(st, families), d.checkRebuilt(st))
 	})
 	if err != nil {
 		return tag, err
@@ -267,6 +268,25 @@ func (d *ddl) family(id catalog.ID) (ids []catalog.ID) {
 		t = parent
 	}
 	return ids
+}
+
+// checkRebuilt returns an error if a schema change has rebuilt an index that a running statement writes.
+func (d *ddl) checkRebuilt(st ast.Statement) error {
+	for _, p := range d.state.Active {
+		for i, t := range p.Tables {
+			coll := d.state.Txn.Catalog
+			now := coll.Table(t.ID)
+			if now == nil || p.Uses[i] < catalog.UseWrite || !coll.Locks.Alters(t.ID) {
+				continue
+			}
+			for _, was := range t.Indexes {
+				if is := now.IndexByOID(was.OID); is != nil && is.ID != was.ID {
+					return inUse(st.Tag(), t.Name)
+				}
+			}
+		}
+	}
+	return nil
 }
 
 // checkFamilies returns an error if a schema change has changed one of the results of writtenFamilies. The running statement would

@@ -1,12 +1,12 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"math"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -43,8 +43,8 @@ type Collection struct {
 	root  *Collection
 	// shared are descriptors that must not be dropped until the transaction ends.
 	shared []ID
-	// reshaped and redefined are objects whose types have changed since the last call of HoldersOfChanged.
-	reshaped, redefined []ID
+	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
+	reshaped []ID
 	// epochs is src if src counts the node's catalog leases, and nil otherwise. epoch is the number of leases at the start of the
 	// transaction.
 	epochs interface{ Epoch() uint64 }
@@ -60,6 +60,8 @@ type changeIndex struct {
 	referrers map[ID][]ID
 	// byType has the IDs of the changed descriptors of each Go type, including dropped ones.
 	byType map[reflect.Type]map[ID]bool
+	// copies maps descriptors to the results of withOwnTypes. It is nil unless the transaction has redefined a type.
+	copies *sync.Map
 }
 
 func newChangeIndex() changeIndex {
@@ -152,7 +154,7 @@ func (c *Collection) Reset(txn Txn) {
 	if c.epochs != nil {
 		c.epoch = c.epochs.Epoch()
 	}
-	c.changeIndex, c.reshaped, c.redefined, c.growth = changeIndex{}, nil, nil, 0
+	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
 	c.shared, c.ids = nil, idBlock{}
 }
 
@@ -209,7 +211,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			return false, ErrOtherTemp()
 		}
 		read := t
-		if t = cmp.Or(t.whole, t); mode > UseRead {
+		if t = t.original(); mode > UseRead {
 			read = t
 		}
 		if ch := c.changed[t.ID]; ch != nil && ch.desc == Descriptor(t) {
@@ -258,7 +260,8 @@ func (c *Collection) UseForCheck(ctx context.Context, t *Table) (*Table, error) 
 		own, _ := ch.desc.(*Table)
 		return own, nil
 	}
-	for t = cmp.Or(t.whole, t); t != nil; t = c.Table(t.ID) {
+	for ; t != nil; t = c.Table(t.ID) {
+		t = t.original()
 		if mode, _ := c.Locks.use(t); mode < UseLock {
 			if ok, err := c.Locks.begin(ctx, t, UseLock); err != nil {
 				return nil, err
@@ -360,10 +363,10 @@ func (c *Collection) anywhere(id ID) Descriptor {
 		return nil
 	}
 	if ch, ok := c.changed[id]; ok {
-		return ch.desc
+		return withOwnTypes(c, ch.desc)
 	}
 	if d := readsOf(c).descriptor(c.snapshot(), id); d != nil && !c.Path.hides(d) {
-		return d
+		return withOwnTypes(c, d)
 	}
 	if d := builtinSchema(id); d != nil {
 		return d

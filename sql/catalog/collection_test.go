@@ -138,7 +138,7 @@ func (h *harness) put(d Descriptor) {
 	ctx := context.Background()
 	require.NoError(h.t, h.coll.Put(ctx, d))
 	h.now[d.Head().ID] = d
-	for _, id := range slices.Concat(h.coll.HoldersOfChanged()) {
+	for _, id := range h.coll.HoldersOfChanged() {
 		m, err := h.coll.Mutable(ctx, id)
 		require.NoError(h.t, err)
 		h.put(m)

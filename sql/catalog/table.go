@@ -83,8 +83,8 @@ type Table struct {
 	FirstID uint32 `d:"37"`
 
 	rt *tableRuntime
-	// whole is set in a copy that Locks.AsFirstRead has made. It is the original version, with all its indexes.
-	whole *Table
+	// copied is set in a copy that only one transaction sees (standFor).
+	copied *tableCopy
 }
 
 // Lineage returns a number that stays the same when a table is dropped and brought back with a new ID.
@@ -713,17 +713,20 @@ const (
 )
 
 // Aux returns the cached object in a slot. If there is none, it calls build and caches the result. Concurrent calls may call
-// build several times. Unpublished clones and the results of Locks.AsFirstRead cache nothing, because an object may point into the Table
-// for which it was built.
+// build several times. Unpublished clones cache nothing.
 func (t *Table) Aux(slot AuxSlot, build func() any) any {
-	if t.rt == nil || t.whole != nil {
+	if t.rt == nil {
 		return build()
 	}
-	if v := t.rt.aux[slot].Load(); v != nil {
+	aux := &t.rt.aux
+	if t.copied != nil {
+		aux = &t.copied.aux
+	}
+	if v := aux[slot].Load(); v != nil {
 		return *v
 	}
 	v := build()
-	t.rt.aux[slot].Store(&v)
+	aux[slot].Store(&v)
 	return v
 }
 

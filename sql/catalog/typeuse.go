@@ -326,64 +326,39 @@ func (c *Collection) typeOwner(oid types.OID) Descriptor {
 	return c.ownerAnywhere(ID(oid))
 }
 
-// noteTypeChange records how a new version of an object changes the type that it defines.
-func (c *Collection) noteTypeChange(was, is Descriptor) {
-	defined := func(d Descriptor) *types.T {
-		switch d := d.(type) {
-		case *Type:
-			return d.SQLType()
-		case Relation:
-			return types.NewRecord(rowFields(d.Cols()))
-		}
-		return nil
+// sameRowType reports whether two versions of an object have the same row type.
+func sameRowType(was, is Descriptor) bool {
+	switch is := is.(type) {
+	case *Type:
+		was, ok := was.(*Type)
+		return !ok || was.SQLType().SameShape(is.SQLType())
+	case Relation:
+		was, ok := was.(Relation)
+		return !ok || types.NewRecord(rowFields(was.Cols())).SameShape(types.NewRecord(rowFields(is.Cols())))
 	}
-	a := defined(was)
-	if a == nil {
-		return
-	}
-	if b := defined(is); !a.SameShape(b) {
-		c.reshaped = append(c.reshaped, is.Head().ID)
-	} else if !slices.EqualFunc(a.Contained(), b.Contained(), sameDefinition) {
-		c.redefined = append(c.redefined, is.Head().ID)
-	}
+	return true
 }
 
-// sameDefinition compares the names, labels, constraints and defaults of two versions of a type, without the types that they contain.
-func sameDefinition(a, b *types.T) bool {
-	if a.Name != b.Name || a.Schema != b.Schema || !slices.Equal(a.Labels, b.Labels) {
-		return false
-	}
-	d, e := a.Domain, b.Domain
-	sameCheck := func(k, l types.DomainCheck) bool { return k.Name == l.Name && k.SQL == l.SQL }
-	return d == e || d.NotNull == e.NotNull && d.Default == e.Default && slices.EqualFunc(d.Checks, e.Checks, sameCheck)
-}
-
-// HoldersOfChanged returns the objects that contain a type that the transaction has changed since the last call. The caller must
-// call Put for them. The types in reshaped have other fields. Those in redefined differ only in ways that sameDefinition compares.
-func (c *Collection) HoldersOfChanged() (reshaped, redefined []ID) {
-	reshaped, redefined = c.holdersOf(c.reshaped), c.holdersOf(c.redefined)
-	c.reshaped, c.redefined = nil, nil
-	return reshaped, redefined
-}
-
-// holdersOf returns the objects that contain a type of one of the owners.
-func (c *Collection) holdersOf(owners []ID) (holders []ID) {
-	if len(owners) == 0 {
+// HoldersOfChanged returns the objects that contain a row type that the transaction has changed since the last call. The caller
+// must call Put for them.
+func (c *Collection) HoldersOfChanged() (holders []ID) {
+	if len(c.reshaped) == 0 {
 		return nil
 	}
 	changed := func(oid types.OID) bool {
 		d := c.typeOwner(oid)
-		return d != nil && slices.Contains(owners, d.Head().ID)
+		return d != nil && slices.Contains(c.reshaped, d.Head().ID)
 	}
-	var oids []ID
-	for _, id := range owners {
-		oids = append(oids, typeIDs(c.anywhere(id))...)
+	var rowTypes []ID
+	for _, id := range c.reshaped {
+		rowTypes = append(rowTypes, typeIDs(c.anywhere(id))...)
 	}
-	for d := range Referring[Descriptor](c, oids...) {
+	for d := range Referring[Descriptor](c, rowTypes...) {
 		if holds(d, changed) {
 			holders = append(holders, d.Head().ID)
 		}
 	}
+	c.reshaped = nil
 	return holders
 }
 

@@ -32,7 +32,29 @@ type tableRuntime struct {
 	// lock conflicts, so the others continue with their version.
 	previous atomic.Pointer[Table]
 	// aux caches objects that other packages derive from the table, such as row codecs.
-	aux [auxSlots]atomic.Pointer[any]
+	aux auxCache
+}
+
+type auxCache [auxSlots]atomic.Pointer[any]
+
+// tableCopy is the state of a modified copy of a version.
+type tableCopy struct {
+	original *Table
+	// aux is separate, because a cached object may point into the Table for which it was built.
+	aux auxCache
+}
+
+// original returns the version of which t is a copy, or else t.
+func (t *Table) original() *Table {
+	if t.copied != nil {
+		return t.copied.original
+	}
+	return t
+}
+
+// standFor makes t, a modified copy of a version, share the users and locks of this version.
+func (t *Table) standFor(version *Table, validFrom hlc.Timestamp) {
+	t.copied, t.rt, t.ValidFrom = &tableCopy{original: version.original()}, version.rt, validFrom
 }
 
 // begin registers the transaction of l as a user. It returns false if the transaction may not use the version now.
@@ -121,7 +143,7 @@ func (t *Table) ReadableFrom() hlc.Timestamp {
 	switch {
 	case t.rt == nil:
 		return t.ValidFrom
-	case t.whole != nil:
+	case t.copied != nil:
 		return max(t.ValidFrom, t.rt.replacedBy)
 	}
 	return max(t.ValidFrom, t.rt.committedBy, t.rt.replacedBy)
@@ -151,7 +173,8 @@ func (l *Locks) AsFirstRead(t *Table) *Table {
 		return seen
 	}
 	seen := new(*t)
-	seen.whole, seen.ValidFrom, seen.Indexes = t, first.ReadableFrom(), slices.Clone(t.Indexes)
+	seen.standFor(t, first.ReadableFrom())
+	seen.Indexes = slices.Clone(t.Indexes)
 	for i := range seen.Indexes {
 		ix := &seen.Indexes[i]
 		if ix.State.Readable() && !slices.ContainsFunc(first.Indexes, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() }) {

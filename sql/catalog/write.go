@@ -7,6 +7,7 @@ import (
 	"iter"
 	"reflect"
 	"slices"
+	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -39,7 +40,7 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 		if ch.desc == nil {
 			return nil, nil
 		}
-		return Clone(ch.desc), nil
+		return Clone(withOwnTypes(c, ch.desc)), nil
 	}
 	if c.txn == nil || c.historical != nil {
 		return nil, sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot change the catalog in a read-only transaction")
@@ -211,7 +212,9 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	if old == nil && ch.orig != nil && c.changed[h.ID] == nil {
 		old = ch.orig
 	}
-	c.noteTypeChange(old, d)
+	if !sameRowType(old, d) {
+		c.reshaped = append(c.reshaped, h.ID)
+	}
 	row := EncodeDescriptor(d)
 	if len(row) > descriptorBytesMax {
 		return sqlstate.New(sqlstate.ProgramLimitExceeded, "definition of %q is too large", h.Name).
@@ -239,6 +242,7 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	}
 	ch.desc = d
 	c.setChange(h.ID, ch)
+	noteRedefinition(c, old, d)
 	return nil
 }
 
@@ -417,8 +421,8 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 	if len(kept) == len(c.changed) {
 		return nil
 	}
-	changed := c.changed
-	c.changeIndex, c.reshaped, c.redefined, c.growth = changeIndex{}, nil, nil, 0
+	changed, redefined := c.changed, c.copies != nil
+	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
 	for id, ch := range changed {
 		value, ok := stored[id]
 		if _, unreadable := ch.orig.(*Unreadable); ok && unreadable {
@@ -467,7 +471,11 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 			}
 		}
 	}
-	return c.resolveChanged()
+	err := c.resolveChanged()
+	if redefined && c.HasChanges() {
+		c.copies = new(sync.Map)
+	}
+	return err
 }
 
 // Change is a committed change, for implementations of Source.

@@ -111,10 +111,10 @@ func innermost(t *types.T) *types.T {
 	}
 }
 
-// presentType returns t with the present definitions of the composite types in it.
+// presentType returns t with the present definitions of the composite types, enums and domains in it.
 func (r *Runner) presentType(t *types.T) *types.T {
 	switch {
-	case innermost(t).Family != types.FamRecord:
+	case !t.ContainsFunc(func(u *types.T) bool { return u.Family == types.FamRecord || u.IsEnum() || u.IsDomain() }):
 	case t.OID == types.OIDRecord:
 		fields := slices.Clone(t.Fields)
 		for i := range fields {
@@ -130,7 +130,7 @@ func (r *Runner) presentType(t *types.T) *types.T {
 			return &now
 		}
 	case catalog.ID(t.OID) >= catalog.FirstUserID:
-		if now := r.host.Catalog().TypeByOID(t.OID); now != nil && !now.SameShape(t) {
+		if now := r.host.Catalog().TypeByOID(t.OID); now != nil && !now.SameDefinition(t) {
 			return now
 		}
 	}
@@ -207,7 +207,7 @@ func (x *interpreter) reshapeRanges(d types.Datum, from, to *types.T) (_ types.D
 // that could follow the change.
 func (r *Runner) checkArguments(f *catalog.Function, c *expr.Call) error {
 	for _, a := range c.Args {
-		if t := a.Type(); r.presentType(t) != t {
+		if t := a.Type(); innermost(t).Family == types.FamRecord && !r.presentType(t).SameShape(t) {
 			return sqlstate.New(sqlstate.ObjectInUse, "type %s has changed while function %q uses it", t.Plain(), f.Name)
 		}
 	}

@@ -49,6 +49,19 @@ func (t *T) Contains(oid OID) bool {
 	return t.ContainsFunc(func(part *T) bool { return part.OID == oid })
 }
 
+// SameDefinition is like SameShape, but also compares the names, labels, constraints and defaults at all levels.
+func (t *T) SameDefinition(u *T) bool {
+	sameCheck := func(k, l DomainCheck) bool { return k.Name == l.Name && k.SQL == l.SQL }
+	return t == u || t.SameShape(u) && slices.EqualFunc(t.Contained(), u.Contained(), func(a, b *T) bool {
+		moved := a.Schema != b.Schema && a.Schema != "" && b.Schema != "" // the row type of a relation may lack its schema
+		if a.Name != b.Name || moved || !slices.Equal(a.Labels, b.Labels) {
+			return false
+		}
+		d, e := a.Domain, b.Domain
+		return d == e || d.NotNull == e.NotNull && d.Default == e.Default && slices.EqualFunc(d.Checks, e.Checks, sameCheck)
+	})
+}
+
 // Contained returns t and all types that it contains, in depth-first order.
 func (t *T) Contained() (parts []*T) {
 	t.ContainsFunc(func(part *T) bool {

@@ -115,3 +115,16 @@ func TestSchemaChangesAtEachLevel(t *testing.T) {
 	}
 	require.NoError(t, exec(ctx, maker, "DROP SCHEMA schema_changes CASCADE; DROP TABLE seen"))
 }
+
+// TestTypeChangeLocksNoTable changes an enum while another transaction has locked a table with a column of this type.
+func TestTypeChangeLocksNoTable(t *testing.T) {
+	ctx, config := t.Context(), target(t)
+	locker, changer := connect(ctx, t, config), connect(ctx, t, config)
+	require.NoError(t, exec(ctx, locker, "CREATE TYPE unlocked AS ENUM ('a'); CREATE TABLE locked (u unlocked)"))
+	require.NoError(t, exec(ctx, locker, "BEGIN; LOCK locked"))
+	require.NoError(t, exec(ctx, changer, "BEGIN; SET LOCAL lock_timeout = '1s'; ALTER TYPE unlocked RENAME VALUE 'a' TO 'b'"))
+	require.NoError(t, exec(ctx, locker, "COMMIT"))
+	require.NoError(t, exec(ctx, changer, "INSERT INTO locked VALUES ('b')"))
+	require.ErrorContains(t, exec(ctx, locker, "BEGIN; LOCK locked NOWAIT"), "55P03", "the writer of the copy is a user of the table")
+	require.NoError(t, exec(ctx, changer, "COMMIT; DROP TABLE locked; DROP TYPE unlocked"))
+}

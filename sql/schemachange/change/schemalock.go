@@ -56,8 +56,8 @@ func (x *Txn) LockTable(id catalog.ID) (*catalog.Table, error) {
 
 // Changed reports whether the transaction has already changed a descriptor.
 func (x *Txn) Changed(id catalog.ID) bool {
-	d := x.Catalog.ByID(id)
-	return d != nil && d != x.Node.Config.Source.Snapshot().ByID(id)
+	d, was := x.Catalog.ByID(id), x.Catalog.Original(id)
+	return d != nil && (was == nil || d.Head().Version > was.Head().Version)
 }
 
 // firstPause is how long the first attempt of a schema change blocks new users of a table while it waits for others.

@@ -173,24 +173,16 @@ func attributeTypeChange(x *change.Txn, t *catalog.Type, act *ast.AlterAction) e
 	return nil
 }
 
-// Retype updates the descriptors that use a type changed by this statement, because each column has a copy of its type.
+// Retype updates the descriptors that use a row type changed by this statement, because each column stores a copy of its type's
+// attributes.
 func Retype(x *change.Txn) error {
 	for {
-		reshaped, redefined := x.Catalog.HoldersOfChanged()
-		if len(reshaped)+len(redefined) == 0 {
+		users := x.Catalog.HoldersOfChanged()
+		if len(users) == 0 {
 			return nil
 		}
-		for _, id := range reshaped {
+		for _, id := range users {
 			if err := x.Touch(id); err != nil {
-				return err
-			}
-		}
-		for _, id := range redefined { // others keep using these tables, and may have dropped them
-			d, err := x.Catalog.Mutable(x.Ctx, id)
-			if d != nil && err == nil {
-				err = x.Catalog.Put(x.Ctx, d)
-			}
-			if err != nil {
 				return err
 			}
 		}

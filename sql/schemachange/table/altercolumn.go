@@ -70,6 +70,9 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	}
 	col, num := t.Column(nc.Num), nc.Num
 	col.NotLocal = a.cause == FromParent && t.Parent == 0
+	if err := addToWholeRows(t, col); err != nil {
+		return err
+	}
 	if k := nc.NotNull; k != nil {
 		if _, err := tabledef.NotNullColumn(t, k); err != nil {
 			return err

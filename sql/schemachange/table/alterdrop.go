@@ -70,6 +70,7 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 			return err
 		}
 	}
+	removeFromWholeRows(t, num)
 	for _, ix := range slices.Clone(t.Indexes) {
 		if ix.Uses(num) {
 			if err := dropKeyUsers(x, t, &ix, what, what, act.Cascade); err != nil {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
@@ -27,18 +28,14 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 		}
 		for ix := range t.AllIndexes {
 			before := old.IndexByOID(ix.OID)
-			if before == nil {
+			if before == nil || before.ID != ix.ID { // the statement has built it
 				continue
 			}
-			keepsEntries := before.ID == ix.ID
-			if keepsEntries {
-				if err := checkKeyFields(x, before, ix); err != nil {
-					return err
-				}
+			if err := checkKeyFields(x, before, ix); err != nil {
+				return err
 			}
-			reshaped := func(n catalog.AttNum) bool { return keepsEntries && !sameFields(old.Column(n).Type, t.Column(n).Type) }
-			stale := func(e *catalog.Expr) bool { return hasWholeRow(e) || slices.ContainsFunc(e.Columns, reshaped) }
-			if !slices.ContainsFunc(expressionsOf(before), stale) {
+			stale := func(e *catalog.Expr) bool { return hasWholeRow(e) || usesReshaped(x, old, t, e) }
+			if !slices.ContainsFunc(expressionsOf(ix), stale) {
 				continue
 			}
 			if err := change.Edit(x, t.ID, func(t *catalog.Table) error { return rebuildRowIndex(x, t, t.IndexByOID(ix.OID)) }); err != nil {
@@ -50,16 +47,15 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 }
 
 // sameFields reports whether no field was added to or dropped from a type, at any level.
-func sameFields(a, b *types.T) bool {
-	numbers := func(t *types.T) (list []int16) {
-		for _, part := range t.Contained() {
-			for _, f := range part.Fields {
-				list = append(list, f.Num)
-			}
+func sameFields(a, b *types.T) bool { return slices.Equal(fieldNumbers(a), fieldNumbers(b)) }
+
+func fieldNumbers(t *types.T) (list []int16) {
+	for _, part := range t.Contained() {
+		for _, f := range part.Fields {
+			list = append(list, f.Num)
 		}
-		return list
 	}
-	return slices.Equal(numbers(a), numbers(b))
+	return list
 }
 
 // checkKeyFields returns an error if an index cannot compare the new fields of its keys.
@@ -91,13 +87,70 @@ func expressionsOf(ix *catalog.Index) (list []*catalog.Expr) {
 	return list
 }
 
-func hasWholeRow(e *catalog.Expr) (found bool) {
+// usesReshaped reports whether e uses a column whose type has other fields than in old. The selection of a scalar field does not count.
+func usesReshaped(x *change.Txn, old, t *catalog.Table, e *catalog.Expr) (found bool) {
+	reshaped := func(n catalog.AttNum) bool { return !sameFields(old.Column(n).Type, t.Column(n).Type) }
+	if !slices.ContainsFunc(e.Columns, reshaped) {
+		return false
+	}
+	bound, err := x.BindStored(t, "index expressions", e.SQL)
+	if err != nil {
+		return true // the rebuild reports the error
+	}
+	expr.Walk(bound[0], func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.FieldSelect:
+			_, ofColumn := e.Arg.(*expr.ColumnRef)
+			return !ofColumn || len(fieldNumbers(e.T)) > 0
+		case *expr.ColumnRef:
+			found = found || reshaped(t.Columns[e.Ordinal].Num)
+		}
+		return true
+	})
+	return found
+}
+
+func hasWholeRow(e *catalog.Expr) bool { return namesColumn(e, 0) }
+
+// namesColumn reports whether the stored tree of e has a reference with the number. That of the whole row is 0.
+func namesColumn(e *catalog.Expr, num catalog.AttNum) (found bool) {
 	tree, _ := ast.Decode(e.SQL)
 	ast.EachNode(tree, func(n any) {
 		c, ok := n.(*ast.RowColumn)
-		found = found || ok && c.Num == 0
+		found = found || ok && c.Num == int16(num)
 	})
 	return found
+}
+
+// wholeRowExprs returns the expressions of checks and indexes that use the whole row.
+func wholeRowExprs(t *catalog.Table) (list []*catalog.Expr) {
+	for i := range t.Checks {
+		list = append(list, &t.Checks[i].Expr)
+	}
+	for ix := range t.AllIndexes {
+		list = append(list, expressionsOf(ix)...)
+	}
+	return slices.DeleteFunc(list, func(e *catalog.Expr) bool { return !hasWholeRow(e) })
+}
+
+// addToWholeRows makes the expressions over the whole row depend on a new column.
+func addToWholeRows(t *catalog.Table, c *catalog.Column) error {
+	for _, e := range wholeRowExprs(t) {
+		e.Columns = append(e.Columns, c.Num)
+	}
+	if c.Virtual && slices.ContainsFunc(t.Indexes, func(ix catalog.Index) bool { return ix.Uses(c.Num) }) {
+		return index.ErrVirtual("indexes")
+	}
+	return nil
+}
+
+// removeFromWholeRows lets the expressions over the whole row survive the drop of a column, unless they also name it.
+func removeFromWholeRows(t *catalog.Table, num catalog.AttNum) {
+	for _, e := range wholeRowExprs(t) {
+		if !namesColumn(e, num) && !slices.Contains(ast.Attributes(e.SQL), ast.Attribute{Type: ast.OID(t.TypeOID), Num: int16(num)}) {
+			e.Columns = slices.DeleteFunc(e.Columns, func(n catalog.AttNum) bool { return n == num })
+		}
+	}
 }
 
 func rebuildRowIndex(x *change.Txn, t *catalog.Table, ix *catalog.Index) error {
@@ -106,16 +159,6 @@ func rebuildRowIndex(x *change.Txn, t *catalog.Table, ix *catalog.Index) error {
 	}
 	if ix.State.Changing() {
 		return sqlstate.New(sqlstate.ObjectInUse, "cannot change the fields of a row type while index %q is being built or dropped", ix.Name)
-	}
-	for _, e := range expressionsOf(ix) { // a whole row also has the new columns
-		bound, err := x.BindStored(t, "index expressions", e.SQL)
-		if err != nil {
-			return err
-		}
-		e.Columns = x.RowExpr(t, bound[0], e.SQL, nil).Columns
-	}
-	if slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Virtual && ix.Uses(c.Num) }) {
-		return index.ErrVirtual("indexes")
 	}
 	if !ix.State.Readable() {
 		return nil // REINDEX builds it

@@ -105,3 +105,24 @@ delete from whole;
 insert into whole values (2, null);
 update whole set b = 1;
 select a from whole where whole is not null;
+
+-- An expression over the whole row survives the drop of a column that it does not name.
+create table complete (a int, b int, c int, check (complete is not null), check ((complete).c > 0));
+create unique index on complete (a) where complete is not null;
+alter table complete drop b, drop c, add d int;
+insert into complete values (1, 1), (1, 1);
+insert into complete values (1, 1);
+update complete set d = null;
+
+-- A function changes a type while its caller writes a table. The index has all rows, or the statement fails.
+create type widened as (x int);
+create table written (w widened);
+create unique index on written (((w).x)) where not w is null;
+create function widen(i int) returns int language plpgsql as $$ begin if i = 2 then alter type widened add attribute y int; end if; return i; end $$;
+do $$ begin insert into written select row(widen(i))::widened from generate_series(1, 3) i; exception when object_in_use then null; end $$;
+select (select count(*) from written where not w is null and (w).x > 0) = count(*) from written;
+
+-- Variables follow their types.
+create domain later as int;
+do $$ declare v later; begin alter domain later add check (value > 0); v = -1; end $$;
+do $$ declare v mood; begin alter type mood rename value 'other' to 'new'; v = 'new'; raise notice '%', v; end $$;
