@@ -180,27 +180,23 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 }
 
 // lock locks the held rows of one table. It drops the rows that have been deleted or are skipped. As in PostgreSQL, it also drops
-// those that a function of the statement has changed since the operator was opened, without locking them. For UPDATE and DELETE, such
-// a row is an error. Rows that the statement's WITH queries have changed stay.
+// those that a function of the statement has changed since the operator was opened, without locking them. UPDATE and DELETE get such
+// a row as it was read, and report the error. Rows that the statement's WITH queries have changed stay.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	v := l.b.Cols[t.KeyOrd]
 	ks := make([][]byte, 0, len(l.held))
-	var modified bool
+	var asRead []int // positions in ks
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
 		key := v.Bytes[h.at]
 		if l.r.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.HasRow(key) || l.r.ChangedSinceBind(key) {
-			modified = l.n.ForChange
-			return true
+			if !l.n.ForChange || l.r.writes.ForeignWrites() == 0 {
+				return true
+			}
+			asRead = append(asRead, len(ks))
 		}
 		ks = append(ks, bytes.Clone(key))
 		return false
 	})
-	if modified && l.r.writes.ForeignWrites() > 0 {
-		if l.r.Plan.Kind == plan.KindDelete {
-			return write.ErrAlreadyModified("deleted")
-		}
-		return write.ErrAlreadyModified("updated")
-	}
 	if len(ks) == 0 {
 		return nil
 	}
@@ -218,6 +214,9 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	}
 	var newer write.ChangedKeys
 	err := l.r.AtSnapshot().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+		if slices.Contains(asRead, i) {
+			return nil
+		}
 		h := &l.held[i]
 		if open != nil {
 			h = &l.held[open[i]]

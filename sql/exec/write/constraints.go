@@ -143,17 +143,17 @@ func (p *pipeline) checkOld(c *change) error {
 	switch {
 	case err != nil || !changed && !p.writtenByFunction(c.key):
 		return err
-	case p.r.Plan.Kind == plan.KindMerge:
-		return ErrAlreadyModified("updated or deleted")
+	case p.r.Plan.Kind == plan.KindMerge && !c.moves():
+		return errAlreadyModified("updated or deleted")
 	case c.from != c.to:
-		return ErrAlreadyModified("deleted")
+		return errAlreadyModified("deleted")
 	}
-	return ErrAlreadyModified("updated")
+	return errAlreadyModified("updated")
 }
 
-// ErrAlreadyModified is the error for a row that a trigger or a function has changed before its statement could. change is "updated"
+// errAlreadyModified is the error for a row that a trigger or a function has changed before its statement could. change is "updated"
 // or "deleted".
-func ErrAlreadyModified(change string) error {
+func errAlreadyModified(change string) error {
 	return sqlstate.New(sqlstate.TriggeredDataChange, "tuple to be %s was already modified by an operation triggered by the current command", change).
 		WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
 }

@@ -173,7 +173,7 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 		return true, nil
 	}
 	if key != nil && p.writtenByFunction(key) && firesBeforeRows(w.t, event) {
-		return false, ErrAlreadyModified("updated")
+		return false, errAlreadyModified("updated")
 	}
 	xmin, err := w.oldXmin(event, key)
 	if err != nil {

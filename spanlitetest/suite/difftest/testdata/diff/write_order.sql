@@ -202,3 +202,13 @@ create trigger o_touch before update on o_moves for each row execute function ru
 update o_moves set id = 3;
 update o_moves set id = 2, a = -1;
 update o_moves set id = 2;
+merge into o_moves using (select) on true when matched then update set id = 2;
+
+-- A function changes a later row before the statement has locked it.
+drop trigger o_touch on o_moves;
+insert into o_moves values (1, 10);
+create function o_meddle(command text) returns bool language plpgsql as 'begin execute command; return true; end';
+-- @each command = update o_moves set a = a where a = 10 | delete from o_moves where a = 10
+update o_moves set id = 2 where o_meddle('{command}');
+update o_moves set a = a + 1 where o_meddle('{command}');
+delete from o_moves where o_meddle('{command}');
