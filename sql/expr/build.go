@@ -338,7 +338,7 @@ func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not boo
 	if len(list) == 1 {
 		right = list[0].Type()
 	}
-	if op, err := r.userOperator(name, arg.Type(), right); err != nil || op != nil && (len(list) == 1 || types.ArrayOf(t) == nil) {
+	if op, err := r.userOperator(name, arg.Type(), right); err != nil || op != nil && (len(list) == 1 || t.IsArray() || types.ArrayOf(t) == nil) {
 		return nil, err
 	} else if op != nil {
 		array, err := NewArrayOf(s, types.ArrayOf(t), list)
@@ -495,7 +495,7 @@ func ScalarArrayOf(s *types.Settings, o *Operator, left, right Expr, all bool) (
 		return nil, err
 	}
 	at := types.ArrayOf(rightT)
-	if at == nil {
+	if at == nil || at == rightT { // the elements of an array are never arrays
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "could not find array type for data type %s", rightT.Plain())
 	}
 	if right.Type().IsArray() && right.Type().Elem.OID == rightT.OID {

@@ -119,7 +119,7 @@ func (b *binder) inArray(registry *expr.Registry, x expr.Expr, list []expr.Expr,
 		return nil, nil
 	}
 	t, err := expr.CommonType("", all)
-	if err != nil || t == nil || types.ArrayOf(t) == nil {
+	if err != nil || t == nil || t.IsArray() || types.ArrayOf(t) == nil {
 		return nil, nil
 	}
 	elems := make([]expr.Expr, len(list))

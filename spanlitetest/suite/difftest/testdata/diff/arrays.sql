@@ -99,3 +99,8 @@ select array[[1,2]]::int2vector::text;
 select array_fill(1, array[[1,2],[3,4]]);
 create table slices (f int[]);
 insert into slices (f[-2147483648:2147483647]) values ('{}');
+
+-- An array has no arrays as its elements.
+select array[k] = any ('{1,2}') from generate_series(1, 2) k;
+select array[k] <> all (null) from generate_series(1, 2) k;
+select array[k] in ('{1}', '{3}'), array[k] not in (array[k], '{3}') from generate_series(1, 2) k order by k;
