@@ -76,6 +76,8 @@ type Session interface {
 	Setting(name string) (value string, ok bool)
 	// SetSetting implements set_config. It returns the new value as SHOW prints it.
 	SetSetting(name, value string, local bool) (string, error)
+	// ResetSetting is like SetSetting, but restores the initial value.
+	ResetSetting(name string, local bool) (string, error)
 }
 
 // TextSearch provides the configurations and dictionaries of full-text search.

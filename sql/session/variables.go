@@ -220,6 +220,17 @@ func (vs *Variables) SetSetting(name, value string, local bool) (string, error) 
 	return vs.Get(name)
 }
 
+// ResetSetting implements expr.Session for set_config with NULL.
+func (vs *Variables) ResetSetting(name string, local bool) (string, error) {
+	if err := vs.mayAssign(name); err != nil {
+		return "", err
+	}
+	if err := vs.reset(name, local); err != nil {
+		return "", err
+	}
+	return vs.Get(name)
+}
+
 // isTransactionVariable reports whether a variable is a mode of the open transaction.
 func isTransactionVariable(name string) bool {
 	return strings.EqualFold(name, "transaction_isolation") || strings.EqualFold(name, "transaction_read_only") ||

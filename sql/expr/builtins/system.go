@@ -45,11 +45,12 @@ func settingFunctions() []*expr.Function {
 			if ec.Session == nil {
 				return null, expr.NotAvailable("set_config")
 			}
-			value := ""
-			if !a[1].IsNull() {
-				value = a[1].Str()
+			name, local := string(a[0].Bytes()), a[2].Bool()
+			if a[1].IsNull() {
+				v, err := ec.Session.ResetSetting(name, local)
+				return str(v), err
 			}
-			v, err := ec.Session.SetSetting(string(a[0].Bytes()), value, a[2].Bool())
+			v, err := ec.Session.SetSetting(name, a[1].Str(), local)
 			return str(v), err
 		}))),
 	}

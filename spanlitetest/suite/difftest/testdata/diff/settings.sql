@@ -96,3 +96,7 @@ select pg_settings_get_flags('nosuch'), pg_settings_get_flags(null);
 set {custom} = 1;
 show {custom};
 reset {custom};
+
+-- NULL resets a setting.
+set lock_timeout = '5s';
+select set_config('lock_timeout', null, false), set_config('app.never_set', null, false);
