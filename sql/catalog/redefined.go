@@ -28,7 +28,7 @@ func withOwnTypes(c *Collection, d Descriptor) Descriptor {
 		return known.(Descriptor)
 	}
 	outdated := false
-	_ = heldTypes(d, func(_, _ string, t **types.T) error {
+	_ = heldTypes(d, func(_, _ string, t **types.T) error { // it fails only for a dropped type
 		now := *t
 		err := resolveType(&now, c.typeAnywhere)
 		outdated = outdated || !now.SameDefinition(*t)

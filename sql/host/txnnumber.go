@@ -12,7 +12,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// This file implements txid_current, pg_xact_status, pg_current_snapshot and their older names, on top of txn.Number.
+// This file implements pg_current_xact_id, pg_xact_status, pg_current_snapshot and their older names, on top of txn.Number.
 
 // currentTransaction implements txid_current.
 func (s *Session) currentTransaction(*expr.EvalContext, []types.Datum) (types.Datum, error) {

@@ -157,7 +157,7 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
 	}
 	if st.Stable {
-		st.Virtual.Hidden = ex.newTable()
+		st.Virtual.Hidden = ex.filledTable()
 	}
 	if ex.state.FastPaths() {
 		st.FastPaths = run.FastPaths{
@@ -172,13 +172,13 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 // theirs.
 func (ex *Executor) Context(params []types.Datum, mem *memory.Account) *exec.Context {
 	x := new(ex.newContext(ex.state.Txn.KV, ex.state.EvalContext(params), mem))
-	x.Virtual.Hidden = ex.newTable()
+	x.Virtual.Hidden = ex.filledTable()
 	return x
 }
 
-// newTable returns the table that CREATE TABLE AS fills, or 0. In PostgreSQL, the snapshot of the query is older than this table. So only
+// filledTable returns the table that CREATE TABLE AS fills, or 0. In PostgreSQL, the snapshot of the query is older than this table. So only
 // volatile functions find it in the catalogs.
-func (ex *Executor) newTable() catalog.ID {
+func (ex *Executor) filledTable() catalog.ID {
 	if id := ex.state.Filling; id != 0 {
 		if t := ex.state.Txn.Catalog.Table(id); t != nil && !t.Materialized() {
 			return id

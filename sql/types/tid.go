@@ -62,7 +62,7 @@ func errNoPages(d Datum) error {
 }
 
 // OrderTids is Compare for the operators < and >. It refuses to compare the ctid of a row with a position within the pages of a table.
-// (0,1) can only begin a range that includes it. holds says whether the operator is true for a result.
+// It also refuses > (0,1) and <= (0,1). holds says whether the operator is true for a result.
 func OrderTids(a, b Datum, holds func(int) bool) (int, error) {
 	switch x, y := tidKind(a), tidKind(b); {
 	case x == tidOfRow && y == tidOfPage:

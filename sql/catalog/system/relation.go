@@ -304,7 +304,7 @@ func (r *reader) wantsNames(column string) (names []string, ok bool) {
 // database returns the ID of the session's database.
 func (r *reader) database() catalog.ID { return r.cat.Path.Database }
 
-// here reports whether an object belongs to the session's database, or to no database. It is false for the hidden table.
+// here reports whether an object belongs to the session's database, or to no database. It is false for VirtualEnv.Hidden.
 func (r *reader) here(d catalog.Descriptor) bool {
 	h := d.Head()
 	return h.Database == 0 || h.Database == r.database() && h.ID != r.env.Hidden

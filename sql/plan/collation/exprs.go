@@ -110,7 +110,7 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 	return e
 }
 
-// replacesDefault reports whether functions must follow s instead of the default collation. The type name alone does not make the binder
+// replacesDefault reports whether functions must follow s instead of the default collation. The type "name" alone does not make the binder
 // call Apply. Its collation then has no effect, because a result must not depend on the other parts of the statement.
 func (c *collations) replacesDefault(s collation) bool {
 	return s.strength != conflictingCollations && s.id > types.CollationDefault && (!s.ofName || HasLocale(c.Catalog))

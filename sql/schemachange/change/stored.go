@@ -19,7 +19,7 @@ func (x *Txn) BindKept(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, s
 	return x.BindParts(pc, stmt, stmt)
 }
 
-// BindOnce is like BindKept for a statement that is not stored, such as the query of CREATE TABLE AS.
+// BindOnce is like BindKept, but accepts constants of type regrole. It is for a query that runs once, as in CREATE TABLE AS.
 func (x *Txn) BindOnce(pc *bind.Context, stmt ast.Statement) (l *plan.Logical, stored string, deps []catalog.Dependency, err error) {
 	stmt = ast.Clone(stmt)
 	return x.bindParts(pc, stmt, stmt)

@@ -162,11 +162,9 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 		// The children must lose a column or constraint before they get another one with the same name.
 		return applyInSteps(x, stmt, id, from, actions[:drops], actions[drops:])
 	}
-	adds := slices.ContainsFunc(actions, func(act *ast.AlterAction) bool { return act.Kind == ast.AddColumn })
-	defaults := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) == passSetDefault })
-	if adds && defaults > 0 && (len(a.old.InheritedBy) > 0 || a.old.Partitioned()) && from != FromParent {
+	if first, later := splitLaterDefaults(actions); len(later) > 0 && (len(a.old.InheritedBy) > 0 || a.old.Partitioned()) {
 		// The children copy a new column from their parent. It must still have the default for the existing rows.
-		return applyInSteps(x, stmt, id, from, actions[:defaults], actions[defaults:])
+		return applyInSteps(x, stmt, id, from, first, later)
 	}
 	for _, act := range actions {
 		if err := a.run(act, stmt.Only); err != nil {
@@ -208,6 +206,19 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 		}
 	}
 	return a.recheckForeignKeys()
+}
+
+// splitLaterDefaults separates the actions that set the default of a column which an earlier action adds.
+func splitLaterDefaults(actions []*ast.AlterAction) (others, defaults []*ast.AlterAction) {
+	for _, act := range actions {
+		addsIt := func(add *ast.AlterAction) bool { return add.Kind == ast.AddColumn && add.Column.Name == act.Name }
+		if act.Kind == ast.AlterColumnSetDefault && slices.ContainsFunc(others, addsIt) {
+			defaults = append(defaults, act)
+		} else {
+			others = append(others, act)
+		}
+	}
+	return others, defaults
 }
 
 // applyInSteps completes each list of actions, also in the children, before it begins the next.

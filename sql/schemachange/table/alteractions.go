@@ -71,7 +71,6 @@ const (
 	passSetExpression
 	passOther
 	passAddConstraint
-	passSetDefault
 )
 
 // alterActions has a row for each action. TestAlterActions checks that each row is complete. Event triggers report the
@@ -94,7 +93,7 @@ func init() {
 			check: checkColumnType, apply: (*Alteration).setColumnType, recurse: toChildren,
 		},
 		ast.AlterColumnSetDefault: {
-			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passSetDefault, lock: change.AccessExclusiveLock,
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
 		},
 		ast.AlterColumnDropDefault: {

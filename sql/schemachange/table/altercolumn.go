@@ -386,7 +386,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	return nil
 }
 
-// checkRetyped returns an error if a definition does not fit the new types of its columns. It follows all actions, because a
+// checkRetyped returns an error if a definition does not fit the new types of its columns. It runs after all actions, because a
 // definition can have several such columns.
 func (a *Alteration) checkRetyped() error {
 	x, t := a.Txn, a.T
