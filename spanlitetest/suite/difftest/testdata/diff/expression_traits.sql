@@ -28,6 +28,7 @@ update contract set length = '2'::interval hour, code = 'abcdef'::varchar(2) whe
 update contract set code = 'abcdef' where id = 3;
 select * from contract where id = 1;
 select id from contract where id = 2 and '02' between id and code;
+-- @direct a parameter cannot have both types, and the servers report different errors for this
 select id from contract where id = 2 and '01' in (id, code);
 
 -- An input that reads the clock has a new value in each transaction, at any depth of a type.
@@ -37,8 +38,10 @@ create function fresh() returns text language plpgsql as $$ declare answer text;
   execute $q$ select concat(lower('[now,)'::tstzrange) = now(), ('{now}'::timestamptz[])[1] = now()) $q$ into answer; return answer; end $$;
 select fresh();
 select fresh();
+-- @direct in a prepared statement or a parameter, 'now' is read at another step than in PostgreSQL (docs/compatibility.md)
 select lower('[now,)'::tstzrange) = now(), lower('{[now,)}'::tstzmultirange) = now(), ('{now}'::timestamptz[])[1] = now(),
   ('(now)'::stamped).at = now(), ('{now}'::moment[])[1] = now(), lower('[now,)'::text::tstzrange) = now(), ('(now)'::text::stamped).at = now();
+-- @direct in a prepared statement or a parameter, 'now' is read at another step than in PostgreSQL (docs/compatibility.md)
 select lower('[now,)'::tstzrange) = now(), lower('{[now,)}'::tstzmultirange) = now(), ('{now}'::timestamptz[])[1] = now(),
   ('(now)'::stamped).at = now(), ('{now}'::moment[])[1] = now(), lower('[now,)'::text::tstzrange) = now(), ('(now)'::text::stamped).at = now();
 -- A definition keeps the value.
