@@ -6,7 +6,6 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -60,8 +59,7 @@ type changeIndex struct {
 	referrers map[ID][]ID
 	// byType has the IDs of the changed descriptors of each Go type, including dropped ones.
 	byType map[reflect.Type]map[ID]bool
-	// copies maps descriptors to the results of withOwnTypes. It is nil unless the transaction has redefined a type.
-	copies *sync.Map
+	copies *typeCopies
 }
 
 func newChangeIndex() changeIndex {
@@ -363,10 +361,10 @@ func (c *Collection) anywhere(id ID) Descriptor {
 		return nil
 	}
 	if ch, ok := c.changed[id]; ok {
-		return withOwnTypes(c, ch.desc)
+		return c.copies.of(c, ch.desc)
 	}
 	if d := readsOf(c).descriptor(c.snapshot(), id); d != nil && !c.Path.hides(d) {
-		return withOwnTypes(c, d)
+		return c.copies.of(c, d)
 	}
 	if d := builtinSchema(id); d != nil {
 		return d

@@ -10,21 +10,26 @@ import (
 // It neither locks nor writes the descriptors that contain this type, and its commit updates them (SnapshotEdit.resolveTypes).
 // Until then, the transaction sees copies of them with its own definitions.
 
-// noteRedefinition starts a new set of copies if a new version of a descriptor redefines a type.
-func noteRedefinition(c *Collection, was, is Descriptor) {
+// typeCopies has these copies. It is nil unless the transaction has redefined a type.
+type typeCopies struct{ byOriginal sync.Map }
+
+// afterPut returns the copies that remain valid when a descriptor gets a new version.
+func (tc *typeCopies) afterPut(was, is Descriptor) *typeCopies {
 	if old, ok := was.(*Type); ok && !old.SQLType().SameDefinition(is.(*Type).SQLType()) && sameRowType(was, is) {
-		c.copies = new(sync.Map)
-	} else if c.copies != nil {
-		c.copies.Delete(is) // the caller may have modified it since an earlier Put
+		return new(typeCopies)
 	}
+	if tc != nil {
+		tc.byOriginal.Delete(is) // the caller may have modified it since an earlier Put
+	}
+	return tc
 }
 
-// withOwnTypes returns d, or its copy if it contains a type that the transaction has redefined. d may be nil.
-func withOwnTypes(c *Collection, d Descriptor) Descriptor {
-	if c.copies == nil || d == nil {
+// of returns d, or its copy if it contains a type that c has redefined. d may be nil.
+func (tc *typeCopies) of(c *Collection, d Descriptor) Descriptor {
+	if tc == nil || d == nil {
 		return d
 	}
-	if known, ok := c.copies.LoadOrStore(d, d); ok { // this also ends the recursion for a key with the row type of its table
+	if known, ok := tc.byOriginal.LoadOrStore(d, d); ok { // this also ends the recursion for a key with the row type of its table
 		return known.(Descriptor)
 	}
 	outdated := false
@@ -44,6 +49,6 @@ func withOwnTypes(c *Collection, d Descriptor) Descriptor {
 	if t, ok := own.(*Table); ok {
 		t.standFor(d.(*Table), d.(*Table).ReadableFrom())
 	}
-	c.copies.Store(d, own)
+	tc.byOriginal.Store(d, own)
 	return own
 }

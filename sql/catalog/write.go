@@ -7,7 +7,6 @@ import (
 	"iter"
 	"reflect"
 	"slices"
-	"sync"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -40,7 +39,7 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 		if ch.desc == nil {
 			return nil, nil
 		}
-		return Clone(withOwnTypes(c, ch.desc)), nil
+		return Clone(c.copies.of(c, ch.desc)), nil
 	}
 	if c.txn == nil || c.historical != nil {
 		return nil, sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot change the catalog in a read-only transaction")
@@ -242,7 +241,7 @@ func (c *Collection) PutCopy(ctx context.Context, d Descriptor) error {
 	}
 	ch.desc = d
 	c.setChange(h.ID, ch)
-	noteRedefinition(c, old, d)
+	c.copies = c.copies.afterPut(old, d)
 	return nil
 }
 
@@ -473,7 +472,7 @@ func (c *Collection) RolledBackTo(ctx context.Context) error {
 	}
 	err := c.resolveChanged()
 	if redefined && c.HasChanges() {
-		c.copies = new(sync.Map)
+		c.copies = new(typeCopies)
 	}
 	return err
 }

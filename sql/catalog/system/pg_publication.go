@@ -48,6 +48,9 @@ func pgPublicationNamespace(r *reader) {
 func pgPublicationTables(r *reader) {
 	each(r, func(p *catalog.Publication) {
 		for _, how := range r.cat.PublishedTables(p) {
+			if !r.here(how.As) {
+				continue
+			}
 			var names []string
 			for _, c := range how.As.Live {
 				if how.Has(c) {

@@ -24,7 +24,6 @@ create publication wrong for {object};
 -- @differs the error has another position, or another text for the same reason
 create publication wrong for table keyed where ({filter});
 select pubname, puballtables, pubinsert, pubupdate, pubdelete, pubtruncate, pubviaroot, obj_description(oid, 'pg_publication') from pg_publication;
--- @direct CREATE TABLE AS would see its own table in the catalog
 select * from pg_publication_tables;
 select prrelid::regclass::text, prattrs, pg_get_expr(prqual, prrelid), pg_describe_object(tableoid, oid, 0) from pg_publication_rel;
 select pnnspid::regnamespace::text, (pg_identify_object(tableoid, oid, 0)).* from pg_publication_namespace;
