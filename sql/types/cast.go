@@ -44,8 +44,8 @@ func FindCast(from, to *T) (fn CastFunc, context CastContext, ok bool) {
 	}
 	if to.Domain != nil {
 		fn, context, ok := FindCast(from, to.Basic())
-		if !to.HasConstraints() && (fn == nil || to.Basic().Typmod == -1) {
-			return fn, context, ok
+		if !to.HasConstraints() && fn == nil {
+			return nil, context, ok
 		}
 		return castDomain(fn), context, ok
 	}

@@ -104,3 +104,10 @@ insert into slices (f[-2147483648:2147483647]) values ('{}');
 select array[k] = any ('{1,2}') from generate_series(1, 2) k;
 select array[k] <> all (null) from generate_series(1, 2) k;
 select array[k] in ('{1}', '{3}'), array[k] not in (array[k], '{3}') from generate_series(1, 2) k order by k;
+
+-- NULL stays NULL in a cast to a domain without constraints.
+create domain any_ints as int[];
+create domain any_number as numeric;
+create function no_ints() returns any_ints language sql as 'select 1; select null::numeric[]';
+create function no_number() returns any_number language sql as 'select 1; select null::int';
+select no_ints(), no_number(), '{1,NULL}'::int[]::any_number[];
