@@ -192,7 +192,9 @@ func (p *pipeline) writeAll(changes []change) error {
 	for i := 0; i < len(changes) && err == nil; i++ {
 		c := &changes[i]
 		if k := ledger.firstTaken(c); k != nil {
-			err = p.postponeOrFail(c, k)
+			if err = p.checkOld(c); err == nil { // its error comes before that of the key
+				err = p.postponeOrFail(c, k)
+			}
 		} else if err = p.write(c); err == nil {
 			err = ledger.wrote(c)
 		}

@@ -212,3 +212,10 @@ create function o_meddle(command text) returns bool language plpgsql as 'begin e
 update o_moves set id = 2 where o_meddle('{command}');
 update o_moves set a = a + 1 where o_meddle('{command}');
 delete from o_moves where o_meddle('{command}');
+
+-- The error for a changed row comes before that for its new key.
+create table o_taken (id int primary key, a int);
+insert into o_taken values (1, 0), (2, 0);
+create trigger o_touch before update on o_taken for each row execute function run('update o_taken set a = a + 1');
+update o_taken set id = 2 where id = 1;
+merge into o_taken using (select) on id = 1 when matched then update set id = 2;
