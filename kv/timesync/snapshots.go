@@ -15,14 +15,14 @@ const (
 	// waitMargin is more than an interval grows between two heartbeats. A new wait reaches all nodes after waitPeriods of them.
 	waitMargin  = 300 * time.Microsecond
 	waitPeriods = 3
-	// waitMemory is the least time for which a node keeps to a wait that it has announced.
-	waitMemory = 2 * silence
+	// waitMemory is the least time for which a node keeps to a wait that it has announced. Others rely on it for eraWait.
+	waitMemory = eraWait + silence
 	// An interval is unusual if it is wider than twice the median of its region, plus usualExtra.
 	usualExtra = 2 * time.Millisecond
 	// holdsFor is the time after its last snapshot in which a node says that it holds some.
 	holdsFor = 10 * time.Minute
-	// announceWait limits the wait for the answers of near nodes. The wait of the snapshot covers the distance to the others.
-	announceWait = 20 * time.Millisecond
+	// announceWait limits the wait for answers. A node that has missed the announcement for this long counts its sender as silent.
+	announceWait = silence + period
 )
 
 // snapshots has times on the monotonic clock.
@@ -64,6 +64,12 @@ func (s *Synchronizer) agreeOnWaitLocked(i *hlc.Interval) {
 	}
 	growth := min(max(0, widest-w.widest), waitMargin)
 	w.wait, w.widest = widest+waitMargin+waitPeriods*growth, widest
+	for _, p := range s.peers {
+		// A silent node may take snapshots until its interval expires. It would not learn of a longer wait.
+		if age := i.At - p.arrived; age >= silence && age < eraWait && p.last.wait != 0 {
+			w.wait = min(w.wait, p.last.wait)
+		}
+	}
 	if i.At-w.peakBegan >= waitMemory {
 		w.peakBegan, w.peaks = i.At, [2]time.Duration{0, w.peaks[0]}
 	}
@@ -113,19 +119,20 @@ func (s *Synchronizer) noteAnswerLocked(now time.Duration) {
 	w.announced = nil
 }
 
-// Holders returns the other stores that may have taken a snapshot of REPEATABLE READ within the given time. Nothing is known about the
-// silent ones, but most of them are dead.
+// Holders returns the other stores that may have taken a snapshot of REPEATABLE READ within the given time. silent has the
+// remaining stores without a recent reading. Nothing is known about them, but most of them are dead.
 func (s *Synchronizer) Holders(within time.Duration) (stores, silent []keys.StoreID) {
 	if s.cfg.Clock.Alone() {
 		return nil, nil
 	}
 	s.adjust(func(i *hlc.Interval) {
-		for id, p := range s.heardLocked(i.At) {
-			if p.last.holds || within > holdsFor/2 {
+		for id, p := range s.peers {
+			// A node that is cut off can take snapshots for eraWait, and cannot announce them.
+			if age := i.At - p.arrived; age < eraWait+within && (p.last.holds || age >= silence || within > holdsFor/2) {
 				stores = append(stores, id)
 			}
 		}
-		silent = s.silentLocked(i.At)
+		silent = slices.DeleteFunc(s.silentLocked(i.At), func(id keys.StoreID) bool { return slices.Contains(stores, id) })
 	})
 	slices.Sort(stores)
 	return stores, silent

@@ -373,6 +373,30 @@ func TestWhoWaits(t *testing.T) {
 	})
 }
 
+// TestSnapshotsOfIsolatedNode checks that commits stay above the snapshots of a node that is cut off, but still synchronized. Without this
+// node, the width of the slow one becomes usual.
+func TestSnapshotsOfIsolatedNode(t *testing.T) {
+	for isolated := range 2 {
+		for _, restarts := range []bool{false, true} {
+			simulate(t, ms/10, extremes, func(t *testing.T, w *world) {
+				w.slow(2, 30*ms)
+				w.run(2 * time.Minute)
+				w.change(func() { w.cut[isolated] = true })
+				if restarts { // the new process never hears the isolated node
+					w.kill(w.nodes[2])
+					w.start(w.nodes[2])
+				}
+				for range 60 {
+					if w.run(100 * ms); w.nodes[2].synchronized() {
+						w.commitWait(2)
+					}
+				}
+				require.Zero(t, w.commitWait(2), "the isolated node no longer counts")
+			})
+		}
+	}
+}
+
 func TestHolders(t *testing.T) {
 	simulate(t, ms, extremes, func(t *testing.T, w *world) {
 		holders, _ := w.nodes[0].sync.Holders(time.Second)
@@ -381,9 +405,12 @@ func TestHolders(t *testing.T) {
 		w.nodes[2].sync.Announce(t.Context())
 		w.nodes[2].sync.Announce(t.Context())
 		require.Equal(t, 2*ms, time.Since(began))
-		w.kill(w.nodes[1])
-		w.run(2 * silence)
+		w.change(func() { w.cut[1] = true })
+		w.nodes[1].sync.Announce(t.Context())
 		holders, silent := w.nodes[0].sync.Holders(time.Second)
+		require.Equal(t, [][]keys.StoreID{{1, 2}, {}}, [][]keys.StoreID{holders, silent}, "a lost announcement")
+		w.run(eraWait)
+		holders, silent = w.nodes[0].sync.Holders(time.Second)
 		require.Equal(t, [][]keys.StoreID{{2}, {1}}, [][]keys.StoreID{holders, silent})
 	})
 }
