@@ -81,7 +81,7 @@ func (s *Synchronizer) agreeOnWaitLocked(i *hlc.Interval) {
 	i.CommitLag, i.SnapshotWait = min(w.wait, least), max(w.peaks[0], w.peaks[1])
 }
 
-// Announce adds this store to the Holders of the others. It only waits if its last call was more than ten minutes ago.
+// Announce adds this store to the Holders of the others. Calls wait only at the start, and after ten minutes without one.
 func (s *Synchronizer) Announce(ctx context.Context) {
 	if s.cfg.Clock.Alone() {
 		return
@@ -110,8 +110,8 @@ func (s *Synchronizer) noteAnswerLocked(now time.Duration) {
 	if w.announced == nil {
 		return
 	}
-	for _, p := range s.heardLocked(now) {
-		if p.answered < w.holdsSince {
+	for _, p := range s.peers {
+		if now-p.arrived < eraWait && p.answered < w.holdsSince { // a silent peer may have heard this node more recently
 			return
 		}
 	}

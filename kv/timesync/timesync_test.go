@@ -415,6 +415,16 @@ func TestHolders(t *testing.T) {
 	})
 }
 
+func TestAnnounceWaitsForSilentPeers(t *testing.T) {
+	simulate(t, ms, extremes, func(t *testing.T, w *world) {
+		w.change(func() { w.cut[1] = true })
+		w.run(silence + period)
+		began := time.Now()
+		w.nodes[1].sync.Announce(t.Context())
+		require.Equal(t, announceWait, time.Since(began))
+	})
+}
+
 func TestRandomFaults(t *testing.T) {
 	for seed := range uint64(12) {
 		rng := rand.New(rand.NewPCG(seed, 0))
