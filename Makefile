@@ -62,9 +62,11 @@ test-others:
 	$(TEST) -p 4 -timeout 20m -run '$(SHORTENED_TESTS)' $(SHORTENED)
 	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
 
+# The cgocall check of vet opens source files in the clone that has filled the build cache, and fails if that clone is gone.
+# The runtime checks the same rule for each call.
 lint:             ## gofmt, vet, staticcheck, govulncheck; shares its compiled packages with test
 	@out=$$(gofmt -l $$(git ls-files '*.go')); if [ -n "$$out" ]; then echo "not gofmt-ed:"; echo "$$out"; exit 1; fi
-	$(GO) vet $(PKGS) && $(GO) tool staticcheck $(PKGS)
+	$(GO) vet -cgocall=false $(PKGS) && $(GO) tool staticcheck $(PKGS)
 	@if $(GOVULNCHECK) -version 2>/dev/null | grep -q '^DB updated'; then $(GOVULNCHECK) $(PKGS); \
 	else echo "govulncheck is skipped, because it or its database cannot be fetched"; fi
 
