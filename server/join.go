@@ -100,7 +100,7 @@ func (c *cluster) watchMembership() {
 	}
 	c.proc.spawn(c.watchForRecovery)
 	c.proc.spawn(func(ctx context.Context) {
-		if err := c.net.roster.Run(ctx, c.peers.IsDecommissioned); err != nil {
+		if err := c.net.roster.Run(ctx, c.registry.Nodes, c.peers.IsDecommissioned); err != nil {
 			c.proc.fatal(err)
 		}
 	})

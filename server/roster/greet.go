@@ -265,12 +265,13 @@ func (r *Roster) storeStart(ctx context.Context, self Self, found []Answer) erro
 }
 
 // Run greets the nodes that this process does not hear, and stores the marks of the others. It ignores a node if gone returns true.
-// Run returns nil when ctx ends, or a *CopyError if a node refuses this one.
-func (r *Roster) Run(ctx context.Context, gone func(keys.NodeID) bool) error {
+// registered returns the nodes of the cluster. Run returns nil when ctx ends, or a *CopyError if a node refuses this one.
+func (r *Roster) Run(ctx context.Context, registered func() []keys.NodeID, gone func(keys.NodeID) bool) error {
 	defer r.saveMarks(context.WithoutCancel(ctx), 0)
 	warned := map[string]bool{}
 	for pause := pauseMin; ; pause = min(2*pause, pauseMax) {
 		r.saveMarks(ctx, unsavedMarksMax)
+		r.discover(ctx, registered())
 		own := r.Card()
 		answers := r.greet(ctx, r.missing(gone), meetTimeout, own)
 		if err := own.refusal(answers); err != nil {
@@ -293,6 +294,35 @@ func (r *Roster) Run(ctx context.Context, gone func(keys.NodeID) bool) error {
 		case <-ctx.Done():
 			return nil
 		}
+	}
+}
+
+// discover asks the processes that this one hears about the registered nodes that it does not know. A meeting reveals only the members
+// of that moment, and these lack a gateway node that was pruned before it had registered.
+func (r *Roster) discover(ctx context.Context, registered []keys.NodeID) {
+	own := r.Card()
+	unknown := func(n keys.NodeID) bool {
+		return n != own.Identity.Node && own.member(n).Node == 0 && slices.Contains(registered, n)
+	}
+	if !slices.ContainsFunc(registered, unknown) {
+		return
+	}
+	var addrs []string
+	for _, m := range own.Members {
+		if m.Running {
+			addrs = append(addrs, m.Addr)
+		}
+	}
+	var found []Member
+	for _, a := range r.Ask(ctx, addrs) {
+		if m := own.member(a.Identity.Node); m.Running && m.Start.Token == a.Token {
+			found = append(found, a.Members...)
+		}
+	}
+	found = slices.DeleteFunc(found, func(m Member) bool { return !unknown(m.Node) })
+	if len(found) > 0 && r.lock(ctx) == nil {
+		defer r.unlock()
+		_ = r.update(func(s *state) { r.learnLocked(s, found) }, func() {}) // after an error, the next call asks again
 	}
 }
 
