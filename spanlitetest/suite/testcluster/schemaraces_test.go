@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
@@ -103,6 +104,41 @@ func TestChecksAfterWait(t *testing.T) {
 				require.Len(t, exec(t, two, k.then), 1, k.then)
 			}
 			exec(t, one, "DROP SCHEMA s CASCADE")
+		}
+	})
+}
+
+// TestCascadeToDroppedObject lets DROP ... CASCADE wait for a transaction that drops a dependent object.
+func TestCascadeToDroppedObject(t *testing.T) {
+	const setup = `CREATE SCHEMA s; CREATE TYPE s.e AS ENUM (); CREATE TABLE s.base (id int PRIMARY KEY);
+		CREATE FUNCTION s.f(int) RETURNS int IMMUTABLE RETURN 1;
+		CREATE FUNCTION s.g() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN new; END';`
+	cases := []struct{ create, dependent, target string }{
+		{"TABLE t (); CREATE TRIGGER g AFTER INSERT ON t EXECUTE FUNCTION s.g()", "TABLE t", "FUNCTION s.g"},
+		{"TEMPORARY TABLE t (); CREATE TRIGGER g AFTER INSERT ON t EXECUTE FUNCTION s.g()", "TABLE t", "FUNCTION s.g"},
+		{"VIEW t AS SELECT 1; CREATE TRIGGER g AFTER INSERT ON t EXECUTE FUNCTION s.g()", "VIEW t", "FUNCTION s.g"},
+		{"TABLE t (a int DEFAULT s.f(1) CHECK (s.f(a) > 0)); CREATE INDEX ON t (s.f(a))", "TABLE t", "FUNCTION s.f"},
+		{"TEMPORARY TABLE t (a s.e) PARTITION BY LIST (a)", "TABLE t", "TYPE s.e"},
+		{"TABLE t (a s.e)", "TABLE t", "TYPE s.e"},
+		{"TYPE t AS (a s.e)", "TYPE t", "TYPE s.e"},
+		{"DOMAIN t int CHECK (s.f(VALUE) > 0)", "DOMAIN t", "FUNCTION s.f"},
+		{"TABLE t (a int REFERENCES s.base)", "TABLE t", "TABLE s.base"},
+		{"VIEW t AS TABLE s.base", "VIEW t", "TABLE s.base"},
+		{"SEQUENCE s.t", "SEQUENCE s.t", "SCHEMA s"},
+	}
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		one := connect(t, c, 1)
+		for node := 1; node <= 2; node++ {
+			two := connect(t, c, node)
+			for _, k := range cases {
+				exec(t, one, setup+"CREATE "+k.create)
+				exec(t, one, "BEGIN; DROP "+k.dependent)
+				cascade := background(t, two, "DROP "+k.target+" CASCADE")
+				exec(t, one, "COMMIT")
+				assert.Empty(t, cascade(), "n%d: %s", node, k.create)
+				exec(t, one, "DROP SCHEMA IF EXISTS s CASCADE")
+			}
 		}
 	})
 }

@@ -83,7 +83,7 @@ func RemoveAll(d *change.Dropper) error {
 	function.Record(d)
 	for _, p := range d.Parts {
 		if p.Kind != change.WholeObject && !d.Seen[change.PartKey{ID: p.Obj.Head().ID}] {
-			if err := removePart(d, p); err != nil {
+			if err := removePart(d, p); err != nil && !droppedMeanwhile(d, p, err) {
 				return err
 			}
 		}
@@ -100,10 +100,10 @@ func RemoveAll(d *change.Dropper) error {
 	for _, p := range d.Parts {
 		if p.Kind == change.WholeObject {
 			now, err := mutable(d, p.Obj)
-			if err != nil {
+			if err != nil && !droppedMeanwhile(d, p, err) {
 				return err
 			}
-			if now != nil {
+			if err == nil && now != nil {
 				objects = append(objects, now)
 			}
 		}
@@ -114,6 +114,16 @@ func RemoveAll(d *change.Dropper) error {
 		}
 	}
 	return nil
+}
+
+// droppedMeanwhile reports whether err means that another transaction has dropped the object of a dependent part. The statement then
+// skips the part. FindDependents has locked neither temporary tables nor the objects that lose only a component.
+func droppedMeanwhile(d *change.Dropper, p change.Part, err error) bool {
+	x, code := d.Txn, sqlstate.CodeOf(err)
+	if code != sqlstate.UndefinedTable && code != sqlstate.UndefinedObject || slices.Contains(d.Targets, p.Obj) {
+		return false
+	}
+	return x.Node.Config.Source.Refresh(x.Ctx) == nil && x.Catalog.ByID(p.Obj.Head().ID) == nil
 }
 
 // removePart removes a component of an object that stays, such as a column of a table.
