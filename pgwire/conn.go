@@ -210,6 +210,8 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 		switch {
 		case err == nil && expired():
 			return 0, nil, s.IdleTimeoutError()
+		case err == nil && !c.pipelining && s.Ended() != nil: // the message has arrived before the read noticed the wake
+			return 0, nil, s.Ended()
 		case err == nil:
 			return typ, body, nil
 		case errors.Is(err, io.EOF), errors.Is(err, net.ErrClosed):

@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"fmt"
+	"net"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -71,21 +72,74 @@ func TestCancelRequest(t *testing.T) {
 	}
 }
 
-// TestTerminatedSessionReportsCommit ends a session between the commit of an Execute message and the Sync that follows it.
-func TestTerminatedSessionReportsCommit(t *testing.T) {
-	ctx, cfg := t.Context(), inMemory()
-	var afterCommit atomic.Pointer[func()]
+// startWithHook starts a node that takes the function out of afterCommit, and calls it after the next commit.
+func startWithHook(t *testing.T, afterCommit *atomic.Pointer[func()]) *Node {
+	cfg := inMemory()
 	cfg.BeforeCommit.Run = func(string) (func(), error) {
 		if f := afterCommit.Swap(nil); f != nil {
 			return *f, nil
 		}
 		return nil, nil
 	}
-	n := startNode(t, cfg)
+	return startNode(t, cfg)
+}
+
+// TestTerminatedSessionReportsCommit ends a session between the commit of an Execute message and the Sync that follows it.
+func TestTerminatedSessionReportsCommit(t *testing.T) {
+	ctx := t.Context()
+	var afterCommit atomic.Pointer[func()]
+	n := startWithHook(t, &afterCommit)
 	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
 	a.must(ctx, "CREATE TABLE t (id int)")
 	terminate := fmt.Sprintf("SELECT pg_terminate_backend(%d)", b.c.PID())
 	afterCommit.Store(new(func() { assert.NoError(t, a.exec(ctx, terminate)) }))
 	require.NoError(t, b.c.ExecParams(ctx, "INSERT INTO t VALUES (1)", nil, nil, nil, nil).Read().Err)
 	require.Error(t, b.exec(ctx, "SELECT 1"))
+}
+
+// TestTerminateWaits holds a session inside its commit, so that it outlasts the first timeout.
+func TestTerminateWaits(t *testing.T) {
+	ctx := t.Context()
+	var afterCommit atomic.Pointer[func()]
+	n := startWithHook(t, &afterCommit)
+	a, busy, idle := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	expect := func(want, query string, pid uint32) {
+		rows, err := a.query(ctx, fmt.Sprintf(query, pid))
+		assert.NoError(t, err)
+		assert.Equal(t, []string{want}, rows)
+	}
+	a.must(ctx, "CREATE TABLE t (id int)")
+	afterCommit.Store(new(func() { expect("[f]", "SELECT pg_terminate_backend(%d, 50)", busy.c.PID()) }))
+	require.NoError(t, busy.c.ExecParams(ctx, "INSERT INTO t VALUES (1)", nil, nil, nil, nil).Read().Err)
+	idle.must(ctx, "SELECT pg_advisory_lock(1)")
+	expect("[t t]", "SELECT pg_terminate_backend(%d, 60000), pg_try_advisory_lock(1)", idle.c.PID())
+	require.Equal(t, "22003", code(a.exec(ctx, "SELECT pg_terminate_backend(1, -1)")))
+}
+
+// deafNetwork accepts connections that ignore read deadlines. So a message always ends a read before a wake does.
+type (
+	deafNetwork  struct{ tcp }
+	deafListener struct{ net.Listener }
+	deafConn     struct{ net.Conn }
+)
+
+func (n deafNetwork) Listen(addr string) (net.Listener, error) {
+	l, err := n.tcp.Listen(addr)
+	return deafListener{l}, err
+}
+
+func (l deafListener) Accept() (net.Conn, error) {
+	c, err := l.Listener.Accept()
+	return deafConn{c}, err
+}
+
+func (deafConn) SetReadDeadline(time.Time) error { return nil }
+
+func TestTerminatedSessionServesNoQuery(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.Network = deafNetwork{}
+	n := startNode(t, cfg)
+	victim, admin := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	admin.must(ctx, fmt.Sprintf("SELECT pg_terminate_backend(%d)", victim.c.PID()))
+	require.Equal(t, "57P01", code(victim.exec(ctx, "")))
 }

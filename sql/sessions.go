@@ -284,7 +284,7 @@ func (srv *Server) Signal(req host.SignalRequest) host.SignalResult {
 	}
 	if req.Terminate {
 		target.Terminate()
-	} else {
+	} else if !req.Probe {
 		target.Cancel()
 	}
 	return host.SignalSent

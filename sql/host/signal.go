@@ -1,6 +1,9 @@
 package host
 
 import (
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -13,6 +16,8 @@ type SignalRequest struct {
 	Terminate bool   `json:"terminate"`
 	// User is the role that made the call.
 	User catalog.ID `json:"user"`
+	// Probe means that the request only asks whether the session exists.
+	Probe bool `json:"probe,omitempty"`
 	// Reload means that the request is a call of pg_reload_conf instead. It concerns all sessions.
 	Reload bool `json:"reload,omitempty"`
 }
@@ -40,7 +45,7 @@ func MaySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
 	return SignalSent
 }
 
-// signal implements pg_cancel_backend and pg_terminate_backend.
+// signal sends the signal of pg_cancel_backend or pg_terminate_backend.
 func (s *Session) signal(pid uint32, terminate bool) (types.Datum, error) {
 	result := s.Node.SendSignal(s.State, pid, terminate)
 	if result == SignalNoSession {
@@ -49,9 +54,37 @@ func (s *Session) signal(pid uint32, terminate bool) (types.Datum, error) {
 	return types.NewBool(result == SignalSent), result.Refusal(terminate)
 }
 
+// terminatePoll is the pause between two checks whether a terminated session has ended.
+const terminatePoll = 20 * time.Millisecond
+
+// terminate implements pg_terminate_backend. With a positive timeout, it waits for the end of the session.
+func (s *Session) terminate(pid uint32, timeoutMillis int64) (types.Datum, error) {
+	if timeoutMillis < 0 {
+		return types.Null, sqlstate.New(sqlstate.NumericOutOfRange, `"timeout" must not be negative`)
+	}
+	sent, err := s.signal(pid, true)
+	if err != nil || !sent.Bool() || timeoutMillis == 0 {
+		return sent, err
+	}
+	for began := time.Now(); s.Node.deliver(s.State, SignalRequest{PID: pid, Probe: true}) != SignalNoSession; {
+		if time.Since(began).Milliseconds() >= timeoutMillis {
+			s.State.Warning(sqlstate.Warning, "backend with PID %d did not terminate within %d milliseconds", int32(pid), timeoutMillis)
+			return types.NewBool(false), nil
+		}
+		if err := kv.Sleep(s.State.Ctx, terminatePoll); err != nil {
+			return types.Null, err
+		}
+	}
+	return sent, nil
+}
+
 // SendSignal cancels the statement of the session with a process ID, or ends that session. It can be on any node.
 func (node *Node) SendSignal(from *session.State, pid uint32, terminate bool) SignalResult {
-	req := SignalRequest{PID: pid, Terminate: terminate, User: from.UserID}
+	return node.deliver(from, SignalRequest{PID: pid, Terminate: terminate})
+}
+
+func (node *Node) deliver(from *session.State, req SignalRequest) SignalResult {
+	req.User = from.UserID
 	if result := node.Local.Signal(req); result != SignalNoSession {
 		return result
 	}
