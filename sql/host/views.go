@@ -18,6 +18,7 @@ import (
 	"github.com/spanlite/spanlite/sql/replication"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/secret"
+	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/utility"
@@ -44,6 +45,9 @@ func (s *Session) Settings(emit func(system.Setting) error) error {
 			Context: string(v.Context), Kind: string(v.Kind), Boot: v.Boot, EnumValues: v.Values,
 		}
 		out.Source, out.Reset = s.State.Vars.Source(v)
+		if session.IsTransactionVariable(v.Name) {
+			out.Value, _ = s.Variables.Setting(v.Name)
+		}
 		if v.Cluster {
 			stored := s.Variables.ClusterSetting(v)
 			out.Value, _ = v.Stored(stored)

@@ -100,7 +100,7 @@ func (s *State) Within(f Frame, params []catalog.Param, fn func() error) error {
 	}()
 	s.use(f)
 	for _, p := range params {
-		if isTransactionVariable(p.Name) {
+		if IsTransactionVariable(p.Name) {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "parameter %q cannot be set locally in functions", p.Name)
 		}
 		_, err := s.Eval.Session.SetSetting(p.Name, p.Value, true)

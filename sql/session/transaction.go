@@ -44,7 +44,7 @@ type Txn struct {
 	KV *txn.Txn
 	// Catalog is the catalog as the transaction sees it. It is nil if KV is nil.
 	Catalog *catalog.Collection
-	// These are the modes of the open transaction. They are unused in the state BlockNone.
+	// These are the modes of the open transaction. They are valid if hasModes is true.
 	Isolation kv.Isolation
 	// IsolationName is the result of SHOW. It can be READ UNCOMMITTED, which behaves like READ COMMITTED.
 	IsolationName string
@@ -90,6 +90,9 @@ type TxnNumbers struct {
 	Snapshot   types.Datum
 	SnapshotTS hlc.Timestamp
 }
+
+// hasModes reports whether a block is open, or a single statement has begun to execute. Otherwise the defaults of the session apply.
+func (t *Txn) hasModes() bool { return t.Block != BlockNone || t.KV != nil && t.Queried }
 
 // SnapshotMoves reports whether each statement may take a new snapshot.
 func (t *Txn) SnapshotMoves() bool { return t.Isolation == kv.ReadCommitted }
@@ -226,7 +229,11 @@ func (s *State) HoldInTxn(n int64) error {
 // ReadOnly reports whether the current or next transaction is read-only.
 func (s *State) ReadOnly() bool {
 	if s.Txn.Block == BlockNone {
-		return s.defaultReadOnly() || s.Txn.AsOf != 0 || s.Txn.onStandby
+		readOnly := s.Vars.DefaultReadOnly
+		if s.Txn.hasModes() {
+			readOnly = s.Txn.ReadOnly
+		}
+		return readOnly || s.Txn.AsOf != 0 || s.InRecovery()
 	}
 	return s.Txn.ReadOnly
 }
@@ -235,7 +242,7 @@ func (s *State) ReadOnly() bool {
 // read-only transactions may make.
 func (s *State) ReadsPast() bool {
 	deferrable := s.Txn.Deferrable
-	if s.Txn.Block == BlockNone {
+	if !s.Txn.hasModes() {
 		deferrable = s.Vars.DefaultDeferrable
 	}
 	return s.Txn.AsOf != 0 || s.InRecovery() || deferrable && s.ReadOnly()

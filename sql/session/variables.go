@@ -71,7 +71,7 @@ func (vs *Variables) Set(st *ast.Set) error {
 
 // assign gives a variable a value. The caller must have called mayAssign.
 func (vs *Variables) assign(name, value string, local bool) error {
-	if isTransactionVariable(name) {
+	if IsTransactionVariable(name) {
 		return vs.assignTransactionVariable(name, value)
 	}
 	switch strings.ToLower(name) {
@@ -91,7 +91,7 @@ func (vs *Variables) assign(name, value string, local bool) error {
 
 // reset gives a variable its initial value. The caller must have called mayAssign.
 func (vs *Variables) reset(name string, local bool) error {
-	if isTransactionVariable(name) {
+	if IsTransactionVariable(name) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "parameter %q cannot be reset", strings.ToLower(name))
 	}
 	vars := vs.state.Vars
@@ -176,7 +176,7 @@ func (vs *Variables) Reset(st *ast.Reset) error {
 func (vs *Variables) Get(name string) (string, error) {
 	s := vs.state
 	isolation, readOnly, deferrable := s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable
-	if s.Txn.Block == BlockNone {
+	if !s.Txn.hasModes() {
 		isolation, readOnly, deferrable = s.Vars.DefaultIsolationName, s.defaultReadOnly(), s.Vars.DefaultDeferrable
 	}
 	switch strings.ToLower(name) {
@@ -231,8 +231,8 @@ func (vs *Variables) ResetSetting(name string, local bool) (string, error) {
 	return vs.Get(name)
 }
 
-// isTransactionVariable reports whether a variable is a mode of the open transaction.
-func isTransactionVariable(name string) bool {
+// IsTransactionVariable reports whether a variable is a mode of the open transaction.
+func IsTransactionVariable(name string) bool {
 	return strings.EqualFold(name, "transaction_isolation") || strings.EqualFold(name, "transaction_read_only") ||
 		strings.EqualFold(name, "transaction_deferrable")
 }
@@ -259,8 +259,8 @@ func (vs *Variables) assignTransactionVariable(name, value string) error {
 			m.Deferrable = &b
 		}
 	}
-	if vs.state.Txn.Block == BlockNone {
-		return nil // outside of a transaction block, the change would end with this statement
+	if !vs.state.Txn.hasModes() {
+		return nil // the change would end with this SET
 	}
 	return vs.state.SetModes(&m)
 }
