@@ -69,7 +69,7 @@ func (r *execution) buildNode(n plan.PhysNode) (run.Operator, error) {
 	case *plan.PFilter:
 		return r.newFilter(n, in[0]), nil
 	case *plan.PProject:
-		return newProject(r, in[0], n.Exprs), nil
+		return newProject(r, in[0], n), nil
 	case *plan.PProjectSet:
 		return newProjectSet(&r.State, in[0], n), nil
 	case *plan.PHashJoin:

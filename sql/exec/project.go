@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -18,6 +19,8 @@ type projectOp struct {
 	own   []*types.Vec
 	// effects says that the expressions have side effects. rowByRow says that several calls have them.
 	effects, rowByRow bool
+	// alternates says that the input has effects too, so the operator asks it for one row at a time.
+	alternates bool
 	// wanted limits the rows for which expressions with effects are evaluated.
 	wanted run.Demand
 	row    types.Row
@@ -46,12 +49,14 @@ const (
 	projectBytes = 4 << 20
 )
 
-func newProject(r *execution, in run.Operator, exprs []expr.Expr) *projectOp {
+func newProject(r *execution, in run.Operator, n *plan.PProject) *projectOp {
+	exprs := n.Exprs
 	p := &projectOp{r: r, in: in, exprs: exprs, dryRun: newDryRun(r, exprs...)}
 	p.out.Cols = make([]*types.Vec, len(exprs))
 	p.own = make([]*types.Vec, len(exprs))
 	if t := expr.TraitsOf(exprs...); t.Any(r.Plan.Effects()) {
 		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
+		p.alternates = plan.PhysTraits(n.Input).Any(r.Plan.Effects())
 	}
 	for i, e := range exprs {
 		if _, ok := e.(*expr.ColumnRef); !ok {
@@ -83,6 +88,9 @@ func (p *projectOp) computes() bool {
 
 func (p *projectOp) Open() error {
 	p.projectRun = projectRun{}
+	if p.alternates {
+		p.in.Want(run.Demand{Rows: 1})
+	}
 	return p.in.Open()
 }
 
@@ -93,7 +101,9 @@ func (p *projectOp) Close() {
 
 func (p *projectOp) Want(d run.Demand) {
 	p.wanted.Update(d)
-	p.in.Want(d)
+	if !p.alternates {
+		p.in.Want(d)
+	}
 }
 
 // Accept passes on the hints that drop rows, unless an expression could fail for such a row.

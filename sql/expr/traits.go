@@ -38,7 +38,9 @@ const (
 	// SetsSequence and ReadsSequence are as in Properties. Reading counts as an effect only in a statement that may also set.
 	SetsSequence
 	ReadsSequence
-	// OrdersEffects says that at least two calls have effects or read sequences. They must alternate row by row.
+	// SetsConfig marks set_config. In its statement, each stable call counts as an effect.
+	SetsConfig
+	// OrdersEffects says that at least two calls have effects or depend on them. They must alternate row by row.
 	OrdersEffects
 	// MayWrite marks a volatile user-defined function. It may change tables, and it sees the writes of the calling statement.
 	MayWrite
@@ -87,7 +89,7 @@ func (t Traits) Any(of Traits) bool { return t&of != 0 }
 
 // With returns the traits of two evaluations together.
 func (t Traits) With(u Traits) Traits {
-	const ordered = HasEffects | ReadsSequence
+	ordered := HasEffects | ReadsSequence | CallsStable.If((t | u).Any(SetsConfig))
 	return t | u | OrdersEffects.If(t.Any(ordered) && u.Any(ordered))
 }
 
@@ -158,7 +160,8 @@ func IsRowIndependent(e Expr) bool { return !Has(e, PerRow) }
 func (f *Function) Traits() Traits {
 	user := f.Routine != nil || f.RunsQueries
 	t := f.Calls | CallsUserCode.If(user) | (CallsSession | AsksSession).If(user || f.AsksSession) | NotScalar.If(f.Kind != ScalarFunction) |
-		SetsSequence.If(f.SetsSequence) | ReadsSequence.If(f.ReadsSequence) | SeesImage.If(f.SeesImage) | MayFail.If(!f.NeverFails)
+		SetsSequence.If(f.SetsSequence) | ReadsSequence.If(f.ReadsSequence) | SetsConfig.If(f.SetsConfig) |
+		SeesImage.If(f.SeesImage) | MayFail.If(!f.NeverFails)
 	switch f.Volatility {
 	case Stable:
 		t |= CallsStable | ReadsSnapshot.If(user)

@@ -36,6 +36,7 @@ const roundTripSchema = `
 	CREATE SEQUENCE single;
 	CREATE SEQUENCE cached CACHE 1000;
 	CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO audit (what) VALUES (new.id); RETURN NULL; END';
+	CREATE FUNCTION hundred() RETURNS SETOF int LANGUAGE plpgsql AS 'BEGIN RETURN QUERY SELECT generate_series(1, 100); END';
 	CREATE TRIGGER audit AFTER INSERT ON audited FOR EACH ROW EXECUTE FUNCTION audit();
 	INSERT INTO account SELECT g, 'a' || g, 0 FROM generate_series(1, 3000) g;
 	INSERT INTO product SELECT g, g FROM generate_series(1, 3000) g;
@@ -62,6 +63,8 @@ var roundTripCases = []struct {
 	{"INSERT of 100 rows", "INSERT INTO plain SELECT g, 0 FROM $rows", 2, 2},
 	{"INSERT of 1 row with a serial key", "INSERT INTO numbered (v) VALUES (#)", 3, 2},
 	{"INSERT of 100 rows with a serial key", "INSERT INTO numbered (v) SELECT g FROM $rows", 3, 2},
+	{"INSERT of 100 rows from a volatile function", "INSERT INTO numbered (v) SELECT g FROM hundred() g WHERE g > 0", 4, 2},
+	{"INSERT of 100 rows from a volatile function in the select list", "INSERT INTO numbered (v) SELECT hundred()", 4, 2},
 	{"INSERT of 1 row with two foreign and two unique keys", "INSERT INTO sale VALUES (#, #, #, #)", 3, 3},
 	{"INSERT of 100 rows with two foreign and two unique keys", "INSERT INTO sale SELECT g, g, g, g FROM $rows", 3, 3},
 	{"INSERT of 1 row with one foreign key", "INSERT INTO child VALUES (#, 20)", 3, 3},

@@ -50,7 +50,7 @@ func (o *insertOp) Execute() error {
 	if o.updates() {
 		events = append(events, catalog.TriggerUpdate)
 	}
-	if err := o.begin(events...); err != nil {
+	if err := o.start(events...); err != nil {
 		return err
 	}
 	if o.batches && o.r.mayClaim(o.n) {

@@ -56,7 +56,7 @@ func (o *mergeOp) Execute() error {
 			events = append(events, e)
 		}
 	}
-	if err := o.begin(events...); err != nil {
+	if err := o.start(events...); err != nil {
 		return err
 	}
 	defer o.input.Reset()

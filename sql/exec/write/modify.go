@@ -78,7 +78,7 @@ func (o *modifyOp) setBulk(bulk bool) {
 }
 
 func (o *modifyOp) Execute() error {
-	if err := o.begin(o.event); err != nil {
+	if err := o.start(o.event); err != nil {
 		return err
 	}
 	defer o.input.Reset()

@@ -45,20 +45,45 @@ func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.Trigger
 	if o.parts != nil && events&catalog.TriggerUpdate != 0 {
 		events |= catalog.TriggerDelete | catalog.TriggerInsert // rows may move to other partitions
 	}
+	calls := r.Plan.Traits.Any(expr.MayWrite)
+	callsFirst := calls && r.Batches && len(r.Plan.CTEs) == 0 && callsBeforeRows(n)
 	// As in PostgreSQL, code that runs for a row sees the changes of the earlier rows, and no effects of later ones.
-	observed := r.Plan.Traits.Any(expr.MayWrite) || o.instead || slices.ContainsFunc(returning, r.Plan.Effects().In) ||
+	observed := calls && !callsFirst || o.instead || slices.ContainsFunc(returning, r.Plan.Effects().In) ||
 		o.anyTable(func(t *catalog.Table) bool { return firesBetweenRows(t, events) })
 	o.batches = !observed && (r.Batches || !o.anyTable(hasTriggers))
 	_, isList := source.(*plan.PValues)
 	o.rowByRow = observed && !isList && plan.PhysTraits(source).Any(r.Plan.Effects())
 	// The queries of a statement must not see its writes, or those of its functions.
-	readsAfterCalls := r.Plan.Traits.Any(expr.MayWrite) && r.Plan.Subqueries > 0
+	readsAfterCalls := callsFirst || calls && r.Plan.Subqueries > 0 // with callsFirst, stable functions may follow
 	if o.rowByRow || readsAfterCalls || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
 		r.Hide = true
 	}
 }
 
-func (o *changeOp) Open() error {
+// callsBeforeRows reports whether all volatile user-defined functions of n have returned before its first row exists, as in
+// INSERT ... SELECT * FROM f(). They cannot observe the order of the writes, because package routine computes a whole set at once.
+// The result says nothing about WITH queries.
+func callsBeforeRows(n plan.PhysNode) bool {
+	switch n := n.(type) {
+	case *plan.PFuncScan:
+		return true
+	case *plan.PProjectSet:
+		list, isList := n.Input.(*plan.PValues)
+		return isList && len(list.Rows) == 1
+	case *plan.PInsert, *plan.PProject, *plan.PFilter:
+		return !plan.OwnPhysTraits(n).Any(expr.MayWrite) && callsBeforeRows(n.Kids()[0])
+	}
+	return false
+}
+
+// Open leaves the input to start, because opening it can call functions.
+func (o *changeOp) Open() error { return nil }
+
+// start begins the statement, which fires its BEFORE STATEMENT triggers, and then opens the input.
+func (o *changeOp) start(events ...catalog.TriggerType) error {
+	if err := o.begin(events...); err != nil {
+		return err
+	}
 	if o.rowByRow {
 		o.in.Want(run.Demand{Rows: 1})
 	} else {

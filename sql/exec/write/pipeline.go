@@ -31,7 +31,7 @@ type pipeline struct {
 	postponed *postponed
 	returning returning
 
-	// since is the number of the transaction's last write before the first change of the statement or action.
+	// since is the number of the transaction's last write before the statement or action began.
 	since uint32
 	// readAt is the result of State.ForeignWrites when the old rows were read, or 0.
 	readAt int
@@ -54,12 +54,12 @@ const queueRows = 256
 // begin starts the statement for each of its events.
 func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
 	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
-	p.ended, err = p.root.aroundStatement(events...)
 	if p.r.first == nil {
 		p.r.first, p.since = p, p.r.Txn.Meta().Seq
 	} else {
 		p.since = p.r.first.since
 	}
+	p.ended, err = p.root.aroundStatement(events...)
 	return err
 }
 

@@ -38,7 +38,7 @@ func settingFunctions() []*expr.Function {
 	return []*expr.Function{
 		stable(fnN("current_setting", text, args(text), get)),
 		stable(fnN("current_setting", text, args(text, boolean), get)),
-		volatile(nullable(fnN("set_config", text, args(text, text, boolean), func(ec *ctx, a []datum) (datum, error) {
+		volatile(with(expr.Properties{SetsConfig: true}, nullable(fnN("set_config", text, args(text, text, boolean), func(ec *ctx, a []datum) (datum, error) {
 			if a[0].IsNull() {
 				return null, errf(sqlstate.NullValueNotAllowed, "SET requires parameter name")
 			}
@@ -52,7 +52,7 @@ func settingFunctions() []*expr.Function {
 			}
 			v, err := ec.Session.SetSetting(name, a[1].Str(), local)
 			return str(v), err
-		}))),
+		})))),
 	}
 }
 
