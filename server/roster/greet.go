@@ -297,8 +297,8 @@ func (r *Roster) Run(ctx context.Context, registered func() []keys.NodeID, gone 
 	}
 }
 
-// discover asks the processes that this one hears about the registered nodes that it does not know. A meeting reveals only the members
-// of that moment, and these lack a gateway node that was pruned before it had registered.
+// discover asks running peers about the registered nodes that this process does not know. A meeting may not have revealed such a node,
+// because a peer can prune a gateway node before it has registered.
 func (r *Roster) discover(ctx context.Context, registered []keys.NodeID) {
 	own := r.Card()
 	unknown := func(n keys.NodeID) bool {

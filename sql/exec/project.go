@@ -54,7 +54,7 @@ func newProject(r *execution, in run.Operator, n *plan.PProject) *projectOp {
 	p := &projectOp{r: r, in: in, exprs: exprs, dryRun: newDryRun(r, exprs...)}
 	p.out.Cols = make([]*types.Vec, len(exprs))
 	p.own = make([]*types.Vec, len(exprs))
-	if t := expr.TraitsOf(exprs...); t.Any(r.Plan.Effects()) {
+	if t := expr.TraitsOf(exprs...); t.Any(r.Plan.EffectsAbove(n.Input)) {
 		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
 		p.alternates = plan.PhysTraits(n.Input).Any(r.Plan.Effects())
 	}

@@ -38,7 +38,7 @@ const (
 	// SetsSequence and ReadsSequence are as in Properties. Reading counts as an effect only in a statement that may also set.
 	SetsSequence
 	ReadsSequence
-	// SetsConfig marks set_config. In its statement, each stable call counts as an effect.
+	// SetsConfig marks set_config, which can change the results of stable calls.
 	SetsConfig
 	// OrdersEffects says that at least two calls have effects or depend on them. They must alternate row by row.
 	OrdersEffects

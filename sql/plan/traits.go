@@ -94,8 +94,12 @@ func OwnPhysTraits(n PhysNode) (t expr.Traits) {
 }
 
 // Effects returns the traits that are side effects in this statement. An expression with one of them is evaluated only for the rows that
-// are returned. A call of currval or current_setting counts if the statement may change its result.
+// are returned. A call of currval counts if the statement may change its result.
 func (p *Physical) Effects() expr.Traits {
-	return expr.HasEffects | expr.ReadsSequence.If(p.CallsMayWrite || p.Traits.Any(expr.SetsSequence)) |
-		expr.CallsStable.If(p.Traits.Any(expr.SetsConfig))
+	return expr.HasEffects | expr.ReadsSequence.If(p.CallsMayWrite || p.Traits.Any(expr.SetsSequence))
+}
+
+// EffectsAbove is like Effects for expressions over the rows of input. Stable calls count too if input calls set_config.
+func (p *Physical) EffectsAbove(input PhysNode) expr.Traits {
+	return p.Effects() | expr.CallsStable.If(p.Traits.Any(expr.SetsConfig) && PhysTraits(input).Any(expr.SetsConfig))
 }

@@ -48,13 +48,13 @@ func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.Trigger
 	calls := r.Plan.Traits.Any(expr.MayWrite)
 	callsFirst := calls && r.Batches && len(r.Plan.CTEs) == 0 && callsBeforeRows(n)
 	// As in PostgreSQL, code that runs for a row sees the changes of the earlier rows, and no effects of later ones.
-	observed := calls && !callsFirst || o.instead || slices.ContainsFunc(returning, r.Plan.Effects().In) ||
+	observed := calls && !callsFirst || o.instead || slices.ContainsFunc(returning, r.Plan.EffectsAbove(source).In) ||
 		o.anyTable(func(t *catalog.Table) bool { return firesBetweenRows(t, events) })
 	o.batches = !observed && (r.Batches || !o.anyTable(hasTriggers))
 	_, isList := source.(*plan.PValues)
 	o.rowByRow = observed && !isList && plan.PhysTraits(source).Any(r.Plan.Effects())
-	// The queries of a statement must not see its writes, or those of its functions.
-	readsAfterCalls := callsFirst || calls && r.Plan.Subqueries > 0 // with callsFirst, stable functions may follow
+	// The queries and stable functions of a statement must not see its writes, or those of its functions and triggers.
+	readsAfterCalls := callsFirst || calls && r.Plan.Subqueries > 0 || r.Load == nil && firesBeforeStatement(o.root.w.t, events)
 	if o.rowByRow || readsAfterCalls || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
 		r.Hide = true
 	}
@@ -76,7 +76,7 @@ func callsBeforeRows(n plan.PhysNode) bool {
 	return false
 }
 
-// Open leaves the input to start, because opening it can call functions.
+// Open does nothing. The input can call functions when it opens, so it must wait for the triggers (changeOp.start).
 func (o *changeOp) Open() error { return nil }
 
 // start begins the statement, which fires its BEFORE STATEMENT triggers, and then opens the input.

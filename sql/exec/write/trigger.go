@@ -339,6 +339,13 @@ func (r *State) changedRows(t *catalog.Table, event catalog.TriggerType) (rows *
 	return rows, false
 }
 
+// firesBeforeStatement reports whether t has a BEFORE STATEMENT trigger for one of the events.
+func firesBeforeStatement(t *catalog.Table, events catalog.TriggerType) bool {
+	return slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool {
+		return g.Type&events != 0 && g.Type&(catalog.TriggerBefore|catalog.TriggerRow) == catalog.TriggerBefore
+	})
+}
+
 // aroundStatement runs the BEFORE STATEMENT triggers and returns the AFTER STATEMENT triggers. The latter run in the reverse order
 // of events. If several parts of a statement make the same kind of change to a table, the triggers fire only once.
 //

@@ -45,6 +45,37 @@ delete from t using seen() g where k = 1 returning k, g;
 merge into t using seen() g on k = g when not matched then insert (k) values (g) returning k;
 update t set v = 7;
 select k, v from t order by k;
+-- The queries of the statement do not see these writes.
+create table u (k int primary key, v int);
+create table w (k int primary key, v int);
+create function bump() returns trigger language plpgsql as 'begin update w set v = v + 1; return null; end';
+create function total() returns bigint language plpgsql stable as 'begin return (select sum(v) from w); end';
+insert into w values (1, 1), (2, 2);
+create trigger early before insert or update or delete on u execute function bump();
+insert into u select * from w order by v returning *;
+insert into u select 3, v from w where k = 1 returning *;
+insert into u select 4, sum(v) from w union all select 5, max(v) from w returning *;
+insert into u select 6, g from total() g returning *;
+insert into u values (7, (select v from w where k = 1)) returning *;
+insert into u values (8, total()) returning *;
+update u set v = w.v from w where u.k = w.k returning u.*;
+update u set v = total() where k = 1 returning *;
+with d as (delete from u using w where u.k = w.k returning w.v) select d.v, w.v from d, w;
+merge into u using w on u.k = w.k when not matched then insert values (w.k, w.v) returning u.*;
+create view over_w as select * from w;
+create function pass() returns trigger language plpgsql as 'begin return new; end';
+create trigger early before update on over_w execute function bump();
+create trigger instead instead of update on over_w for each row execute function pass();
+update over_w set k = k returning *;
+create function clear() returns trigger language plpgsql as 'begin delete from u; return null; end';
+create or replace trigger early before insert on u execute function clear();
+insert into u select k, v + 1 from u order by v returning *;
+create or replace trigger early before update on u execute function clear();
+update u set v = 0;
+update u set v = 0 where k = 1;
+select * from u;
+-- set_config does not reorder conditions.
+select set_config('a.c', '', true), k from w where k = length(current_setting('extra_float_digits')) and abs(v / (k - 2)) > 0;
 -- A single statement can change the modes of its own transaction.
 select set_config('transaction_read_only', 'on', true), current_setting('transaction_read_only');
 select set_config('transaction_read_only', 'on', false), nextval('t_id_seq');
