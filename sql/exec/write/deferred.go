@@ -226,8 +226,8 @@ func (q *constraintQueue) checkIndexes(w *writer, old, row types.Row, primary bo
 	return err
 }
 
-// queueKey queues the check of the unique index i, if the row has got a new key there. As in PostgreSQL, a change of any
-// other index also moves a deferred check behind the triggers that have been deferred since.
+// queueKey queues the check of the unique index i, if the row has got a new key there. As in PostgreSQL, a change of any other index
+// also repeats a pending check.
 func (q *constraintQueue) queueKey(w *writer, i int, old, row types.Row) error {
 	key, err := w.constraintKey(i, row)
 	if key == nil || err != nil {
@@ -235,10 +235,17 @@ func (q *constraintQueue) queueKey(w *writer, i int, old, row types.Row) error {
 	}
 	was, err := w.constraintKey(i, old)
 	changed := func(ords []int) bool { return !identicalIn(ords, old, row) }
-	if d := q.r.Deferred; err == nil && (!slices.Equal(was, key) || len(d.uniques) > 0 && len(d.triggers) > 0 && slices.ContainsFunc(w.indexOrds, changed)) {
+	if err == nil && (!slices.Equal(was, key) || q.repetitionMatters(&w.t.Indexes[i]) && slices.ContainsFunc(w.indexOrds, changed)) {
 		q.queueUnique(uniqueCheck{turn: q.r.turn, w: w.plan, index: i, key: key, subject: key, row: run.CloneRow(row)})
 	}
 	return err
+}
+
+// repetitionMatters reports whether a new check of x could run at another time than a pending one. It then runs behind the triggers that
+// have been deferred since, or before the end of the calling statement.
+func (q *constraintQueue) repetitionMatters(x *catalog.Index) bool {
+	r := q.r
+	return len(r.Deferred.uniques) > 0 && len(r.Deferred.triggers) > 0 || len(*r.Active) > 1 && !r.defers(x.ConstraintOID, x.Deferrable, x.Deferred)
 }
 
 // constraintKey returns the prefix of a row's entry in index i that must be unique. It returns nil if row is nil or cannot violate

@@ -219,3 +219,11 @@ insert into o_taken values (1, 0), (2, 0);
 create trigger o_touch before update on o_taken for each row execute function run('update o_taken set a = a + 1');
 update o_taken set id = 2 where id = 1;
 merge into o_taken using (select) on id = 1 when matched then update set id = 2;
+-- The statement of a trigger fails if it changes an indexed column of a row whose key is not unique yet.
+create table o_twice (id int primary key, code int unique deferrable, a int);
+create index on o_twice (a);
+insert into o_twice values (1, 1, 0), (2, 2, 0);
+create trigger o_1 after update on o_twice for each row execute function run('update o_twice set a = a + 1 where id = 2');
+create trigger o_2 after update on o_twice for each row execute function say();
+update o_twice set code = 3;
+update o_twice set code = 3 - code;
