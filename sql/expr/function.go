@@ -67,7 +67,7 @@ type Function struct {
 	Volatility Volatility
 	// NoSideEffects marks a volatile function that changes nothing, such as random.
 	NoSideEffects bool
-	// Calls says how the functions of a user-defined aggregate use tables and sequences.
+	// Calls has further traits of each call, such as those of the functions of a user-defined aggregate.
 	Calls Traits
 	// Cost is the time of a call in units of a simple operator, as in pg_proc.procost. It is 0 if the planner may ignore it.
 	Cost float64

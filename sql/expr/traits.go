@@ -160,8 +160,7 @@ func IsRowIndependent(e Expr) bool { return !Has(e, PerRow) }
 func (f *Function) Traits() Traits {
 	user := f.Routine != nil || f.RunsQueries
 	t := f.Calls | CallsUserCode.If(user) | (CallsSession | AsksSession).If(user || f.AsksSession) | NotScalar.If(f.Kind != ScalarFunction) |
-		SetsSequence.If(f.SetsSequence) | ReadsSequence.If(f.ReadsSequence) | SetsConfig.If(f.SetsConfig) |
-		SeesImage.If(f.SeesImage) | MayFail.If(!f.NeverFails)
+		SetsSequence.If(f.SetsSequence) | ReadsSequence.If(f.ReadsSequence) | SeesImage.If(f.SeesImage) | MayFail.If(!f.NeverFails)
 	switch f.Volatility {
 	case Stable:
 		t |= CallsStable | ReadsSnapshot.If(user)

@@ -35,24 +35,26 @@ func settingFunctions() []*expr.Function {
 		}
 		return null, errf(sqlstate.UndefinedObject, "unrecognized configuration parameter \"%s\"", a[0].Str())
 	}
+	set := volatile(nullable(fnN("set_config", text, args(text, text, boolean), func(ec *ctx, a []datum) (datum, error) {
+		if a[0].IsNull() {
+			return null, errf(sqlstate.NullValueNotAllowed, "SET requires parameter name")
+		}
+		if ec.Session == nil {
+			return null, expr.NotAvailable("set_config")
+		}
+		name, local := string(a[0].Bytes()), a[2].Bool()
+		if a[1].IsNull() {
+			v, err := ec.Session.ResetSetting(name, local)
+			return str(v), err
+		}
+		v, err := ec.Session.SetSetting(name, a[1].Str(), local)
+		return str(v), err
+	})))
+	set.Calls = expr.SetsConfig
 	return []*expr.Function{
 		stable(fnN("current_setting", text, args(text), get)),
 		stable(fnN("current_setting", text, args(text, boolean), get)),
-		volatile(with(expr.Properties{SetsConfig: true}, nullable(fnN("set_config", text, args(text, text, boolean), func(ec *ctx, a []datum) (datum, error) {
-			if a[0].IsNull() {
-				return null, errf(sqlstate.NullValueNotAllowed, "SET requires parameter name")
-			}
-			if ec.Session == nil {
-				return null, expr.NotAvailable("set_config")
-			}
-			name, local := string(a[0].Bytes()), a[2].Bool()
-			if a[1].IsNull() {
-				v, err := ec.Session.ResetSetting(name, local)
-				return str(v), err
-			}
-			v, err := ec.Session.SetSetting(name, a[1].Str(), local)
-			return str(v), err
-		})))),
+		set,
 	}
 }
 
