@@ -3,7 +3,6 @@ package testcluster
 import (
 	"context"
 	"math/rand/v2"
-	"slices"
 	"strconv"
 	"time"
 
@@ -74,23 +73,26 @@ func splitSomewhere(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) err
 	})
 }
 
-// transferSomeLease transfers the lease of a random range with tables to a random node. It spares ranges with system data, because
-// sequences skip numbers when their lease moves.
+// transferSomeLease transfers the lease of a random range with tables to a random node. It holds the leases of system data where they
+// are. They would otherwise follow the client, and sequences skip numbers when their lease moves.
 func transferSomeLease(ctx context.Context, c *cluster.Cluster, rng *rand.Rand) error {
 	ranges, err := Ranges(ctx, c, 1)
 	if err != nil {
 		return err
 	}
-	ranges = slices.DeleteFunc(ranges, func(r server.RangeInfo) bool {
-		table, _, ok := keys.DecodeTable(r.Start)
-		return !ok || table < uint32(catalog.FirstUserID)
-	})
-	if len(ranges) == 0 {
-		return nil
-	}
-	r := ranges[rng.IntN(len(ranges))]
 	return Admin(c, 1, func(a *server.AdminClient) error {
-		_, err := a.TransferLease(ctx, uint64(r.Range), uint32(1+rng.IntN(c.Nodes())))
+		var ofTables []server.RangeInfo
+		for _, r := range ranges {
+			if table, _, ok := keys.DecodeTable(r.Start); ok && table >= uint32(catalog.FirstUserID) {
+				ofTables = append(ofTables, r)
+			} else {
+				_, _ = a.TransferLease(ctx, uint64(r.Range), uint32(r.Leaseholder)) // the next call tries again
+			}
+		}
+		if len(ofTables) == 0 {
+			return nil
+		}
+		_, err := a.TransferLease(ctx, uint64(ofTables[rng.IntN(len(ofTables))].Range), uint32(1+rng.IntN(c.Nodes())))
 		return err
 	})
 }
