@@ -56,6 +56,10 @@ func (c *Clock) Adjust(f func(*Interval)) Interval {
 	if f(&i); !valid && i.Valid() {
 		i.Guess, i.issued = 0, c.Unskipped(c.Peek())
 	}
+	if i.Valid() && !i.steady {
+		i.steady = true
+		c.steadySince.Raise(c.skipped(i.Latest).Add(slack))
+	}
 	c.interval.Store(&i)
 	return i
 }
@@ -135,7 +139,8 @@ func (c *Clock) AgeWithin(d time.Duration) time.Duration {
 	if !c.Alone() {
 		d -= (slowdown + Spread).Of(d)
 	}
-	return d - c.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
+	d -= c.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
+	return min(d, c.Now().Sub(c.steadySince.Load()))
 }
 
 // Drifts returns Interval.Drifts.

@@ -94,6 +94,8 @@ type Clock struct {
 	maxOffset atomic.Int64 // time.Duration
 	last      Maximum
 	bound     atomic.Uint64
+	// Up to steadySince, the time may have stood still: between two eras, or after the source of a lone clock was set back.
+	steadySince Maximum
 
 	// machine and doubts are set by NewNodeClock. interval is nil while the clock is alone, and changes only under mu.
 	machine  Machine
@@ -128,9 +130,18 @@ func (c *Clock) Now() Timestamp {
 		last := c.last.value.Load()
 		next := max(last+1, phys)
 		if c.last.value.CompareAndSwap(last, next) {
+			if Timestamp(next).Sub(Timestamp(phys)) > contradiction && c.standsStill(Timestamp(next)) {
+				c.steadySince.Raise(Timestamp(next))
+			}
 			return Timestamp(next)
 		}
 	}
+}
+
+// standsStill reports whether a lone clock waits for its source to reach ts. It reads the source again, because the caller's
+// reading may be older than ts.
+func (c *Clock) standsStill(ts Timestamp) bool {
+	return c.Alone() && ts.Sub(FromMicros(c.Physical())) > contradiction
 }
 
 // Update moves the clock forward, so that later Timestamps are above ts. The cluster's time must have reached ts.

@@ -4,6 +4,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/stretchr/testify/require"
 )
 
 func TestTimestamp(t *testing.T) {
@@ -85,4 +87,16 @@ func BenchmarkNow(b *testing.B) {
 	for b.Loop() {
 		c.Now()
 	}
+}
+
+func TestAgeWithinAfterSourceIsSetBack(t *testing.T) {
+	wall := 2 * time.Hour
+	c := NewClock(func() int64 { return wall.Microseconds() }, 0)
+	require.Equal(t, time.Minute, c.AgeWithin(time.Minute))
+	wall -= time.Hour
+	require.Zero(t, c.AgeWithin(time.Minute))
+	wall += time.Hour + time.Second
+	require.Equal(t, time.Second, c.AgeWithin(time.Minute))
+	wall += time.Hour
+	require.Equal(t, time.Minute, c.AgeWithin(time.Minute))
 }

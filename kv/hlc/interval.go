@@ -57,6 +57,8 @@ type Interval struct {
 
 	// issued was the node's clock when the interval became valid. The node waits until Earliest has passed it.
 	issued time.Duration
+	// steady says that the interval has been valid at some time after the last Forget.
+	steady bool
 	// Until followsUntil, a synchronized node counts as being in reach.
 	followsUntil time.Duration
 }
@@ -70,7 +72,9 @@ func (i *Interval) validAt(now time.Duration) bool { return i.Latest != 0 && now
 func (i *Interval) Width() time.Duration { return max(0, i.Latest-i.Earliest) }
 
 // Forget makes Latest unknown.
-func (i *Interval) Forget() { i.Latest, i.Expires, i.KeepsUntil, i.followsUntil = 0, 0, 0, 0 }
+func (i *Interval) Forget() {
+	i.Latest, i.Expires, i.KeepsUntil, i.followsUntil, i.steady = 0, 0, 0, 0, false
+}
 
 // guesses reports whether the node accepts the stamps of unsynchronized nodes.
 func (i *Interval) guesses() bool { return !i.Valid() && i.At >= i.followsUntil }

@@ -20,7 +20,11 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-const ms = time.Millisecond
+const (
+	ms = time.Millisecond
+	// step is the period of the checker.
+	step = 7 * ms
+)
 
 // node is a machine, its disk and its process.
 type node struct {
@@ -53,7 +57,9 @@ type world struct {
 	wg    sync.WaitGroup
 	// highest is the highest clock that a synchronized node has had. held is the highest snapshot whose wait has ended.
 	highest, held hlc.Timestamp
-	violation     string
+	// past has the value of highest at each step.
+	past      []hlc.Timestamp
+	violation string
 
 	mu sync.Mutex
 	// delays has the delay of each direction. Messages of nodes in cut are lost.
@@ -184,7 +190,6 @@ func (w *world) elect() {
 
 // run lets time pass, and returns for how long a running node was not synchronized.
 func (w *world) run(d time.Duration) (outage time.Duration) {
-	const step = 7 * ms
 	for range d / step {
 		_ = kv.Sleep(w.t.Context(), step)
 		synctest.Wait()
@@ -205,8 +210,25 @@ func (w *world) run(d time.Duration) (outage time.Duration) {
 				w.violation = fmt.Sprintf("%s: node %d misses %s", time.Now(), n.id, w.highest.Sub(n.clock.Latest(0)))
 			}
 		}
+		w.checkStaleSnapshots()
 	}
 	return outage
+}
+
+// checkStaleSnapshots checks that a snapshot with the age from AgeWithin is above all timestamps that are older than its bound.
+func (w *world) checkStaleSnapshots() {
+	w.past = append(w.past, w.highest)
+	for _, steps := range []int{50, 400, 2000} {
+		for _, n := range w.nodes {
+			if !n.synchronized() || steps >= len(w.past) || w.violation != "" {
+				continue
+			}
+			age, old := n.clock.AgeWithin(time.Duration(steps)*step), w.past[len(w.past)-1-steps]
+			if snapshot := n.clock.Peek().Add(-age); age > 0 && snapshot < old {
+				w.violation = fmt.Sprintf("%s: a stale snapshot of node %d misses %s", time.Now(), n.id, old.Sub(snapshot))
+			}
+		}
+	}
 }
 
 func (w *world) requireTime(lead, within time.Duration) {
@@ -464,5 +486,27 @@ func (w *world) disturb(rng *rand.Rand) {
 		n.skew.Store(int64([]time.Duration{0, 0, 100 * ms, -100 * ms, 2 * time.Second, -2 * time.Second, time.Hour, -time.Hour}[rng.IntN(8)]))
 	default:
 		w.change(func() { w.delays[n.id][rng.IntN(len(w.nodes))] = 100 * ms >> rng.IntN(16) })
+	}
+}
+
+// The cluster's time can stand still between two eras. So an age on the clock says nothing about the real age of an earlier era.
+func TestStaleSnapshotsAcrossEras(t *testing.T) {
+	for name, restart := range map[string]bool{"slow era": false, "restart": true} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 60*ms, []hlc.PPM{0, 0, 0}, func(t *testing.T, w *world) {
+				for _, n := range w.nodes {
+					if n.skew.Store(int64(-time.Hour)); restart {
+						w.kill(n)
+					}
+				}
+				if w.run(5 * time.Second); restart {
+					for _, n := range w.nodes {
+						w.start(n)
+					}
+				}
+				w.run(20 * time.Second)
+				require.Greater(t, w.nodes[1].clock.AgeWithin(10*time.Second), 8*time.Second)
+			})
+		})
 	}
 }
