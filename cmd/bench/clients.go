@@ -171,6 +171,7 @@ func (t *turn) pgbench(ctx context.Context, addr string, sc script, clients int,
 	}
 	args := []string{source, "--no-vacuum", "--protocol=" + cmp.Or(sc.protocol, "prepared"),
 		fmt.Sprint("--client=", clients), fmt.Sprint("--jobs=", min(clients, runtime.NumCPU())), fmt.Sprint("--time=", math.Ceil(d.Seconds())),
+		"--random-seed=rand", // the default is the time, which two processes can share
 		"--max-tries=10", "--log", "--log-prefix=" + filepath.Join(dir, "log")}
 	if sc.rate > 0 {
 		args = append(args, fmt.Sprint("--rate=", sc.rate))
