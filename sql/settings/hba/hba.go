@@ -193,7 +193,7 @@ func parseRule(line int, fields [][]Name) (r Rule, err error) {
 		f := fields[0]
 		fields = fields[1:]
 		for _, n := range f {
-			if !n.Quoted && (strings.HasPrefix(n.Text, "@") || strings.HasPrefix(n.Text, "/")) {
+			if strings.HasPrefix(n.Text, "/") || !n.Quoted && strings.HasPrefix(n.Text, "@") { // quotes do not escape a pattern
 				return nil, invalid(line, "files of names and patterns are not supported: %s", n.Text)
 			}
 		}

@@ -54,6 +54,8 @@ func TestParseErrors(t *testing.T) {
 		"host all all 10.0.0.0 255.0.255.0 trust":   "invalid mask",
 		"host all all all cert":                     "needs the connection type hostssl",
 		"host all all all scram-sha-256 map=x":      `option "map" is not valid for authentication method scram-sha-256`,
+		`host all "/^a" all reject`:                 "patterns are not supported",
+		`host "/^a" all all reject`:                 "patterns are not supported",
 		"host @names all all trust":                 "files of names",
 		`host "all all all trust`:                   "a quote is not closed",
 		"host all ,x all trust":                     "a name is missing",
