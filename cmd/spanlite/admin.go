@@ -27,6 +27,13 @@ func (a *admin) addFlags(cmd *cobra.Command) {
 	f.DurationVar(&a.timeout, "timeout", time.Minute, "give up after this long")
 }
 
+// withTimeout gives a subcommand its own default of --timeout, and returns the subcommand.
+func (a *admin) withTimeout(timeout time.Duration, cmd *cobra.Command) *cobra.Command {
+	cmd.Flags().DurationVar(&timeout, "timeout", timeout, "give up after this long; 0: never")
+	cmd.PreRun = func(*cobra.Command, []string) { a.timeout = timeout }
+	return cmd
+}
+
 // addr returns the host with its port.
 func (a *admin) addr() string {
 	if strings.Contains(a.host, ":") {

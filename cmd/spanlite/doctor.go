@@ -71,10 +71,13 @@ func printClocks(w io.Writer, d server.Diagnosis) {
 
 // printFindings writes the findings. It returns an error if some need attention.
 func printFindings(w io.Writer, findings []doctor.Finding, format string) error {
-	problems := 0
+	problems, verdict := 0, "No finding needs attention."
 	for _, f := range findings {
 		if f.Severity != doctor.Notice {
 			problems++
+		}
+		if f.Check == "unchecked" {
+			verdict = "A part of the cluster was not checked. The rest needs no attention."
 		}
 	}
 	if format == "json" {
@@ -89,7 +92,7 @@ func printFindings(w io.Writer, findings []doctor.Finding, format string) error 
 			fmt.Fprintf(w, "%s: %s [%s]\n    $ %s\n    %s\n\n", f.Severity, f.Message, f.Check, f.Remedy, f.Hint)
 		}
 		if problems == 0 {
-			fmt.Fprintln(w, "No finding needs attention.")
+			fmt.Fprintln(w, verdict)
 		}
 	}
 	switch problems {

@@ -139,7 +139,7 @@ func TestReportHasEffectiveFlags(t *testing.T) {
 	out, err := os.Create("out")
 	require.NoError(t, err)
 	defer out.Close()
-	_, _, host := startAlone(t, out, out, "--gc-ttl=5h")
+	_, _, host := startAlone(t, out, out, "--gc-ttl=5h", "--otlp-endpoint=http://127.0.0.1:1")
 	succeed(t, nil, "debug", "zip", "report.zip", "--cpu-profile=0", host)
 	archive, err := zip.OpenReader("report.zip")
 	require.NoError(t, err)
@@ -149,6 +149,7 @@ func TestReportHasEffectiveFlags(t *testing.T) {
 	var flags map[string]string
 	require.NoError(t, json.Unmarshal(text, &flags))
 	require.Equal(t, "5h0m0s", flags["gc-ttl"])
+	require.Equal(t, "[hidden]", flags["otlp-endpoint"])
 	for name, value := range flags {
 		if name != "drain-wait" {
 			require.NotContains(t, []string{"0", "0s"}, value, name)

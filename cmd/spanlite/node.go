@@ -71,7 +71,7 @@ is the one at --host. The HTTP path /may-stop of a node gives the same answer.
 The command reserves nothing, so stop one node at a time. With --wait and without
 --timeout it waits for a day.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: a.nodeAction(24*time.Hour, func(ctx context.Context, c *server.AdminClient, node uint32) error {
+		RunE: a.nodeAction(func(ctx context.Context, c *server.AdminClient, node uint32) error {
 			for shown := ""; ; {
 				v, err := c.MayStop(ctx, node)
 				if err == nil && v.Obstacle == "" {
@@ -97,11 +97,11 @@ The command reserves nothing, so stop one node at a time. With --wait and withou
 		}),
 	}
 	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the node may be stopped, also while --host does not answer")
-	return cmd
+	return a.withTimeout(24*time.Hour, cmd)
 }
 
 func newNodeDrain(a *admin) *cobra.Command {
-	return &cobra.Command{
+	return a.withTimeout(time.Hour, &cobra.Command{
 		Use:   "drain [NODE]",
 		Short: "Take a node out of service, before it is stopped",
 		Long: `Take a node out of service. First /health fails, and the node waits for its --drain-wait.
@@ -110,8 +110,8 @@ transfers its leases to other nodes. The node keeps running; a restart brings it
 Without NODE it is the one at --host. The command is refused unless 'spanlite node
 may-stop' agrees. Without --timeout it waits for an hour.`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: a.nodeAction(time.Hour, drain),
-	}
+		RunE: a.nodeAction(drain),
+	})
 }
 
 // drain repeats the call until the node is drained, and prints what the node waits for.
@@ -132,17 +132,14 @@ func drain(ctx context.Context, c *server.AdminClient, node uint32) error {
 	}
 }
 
-// nodeAction returns the function of a command whose argument is a node. If timeout is not 0, it replaces the default of --timeout.
-func (a *admin) nodeAction(timeout time.Duration, f func(context.Context, *server.AdminClient, uint32) error) func(*cobra.Command, []string) error {
-	return func(cmd *cobra.Command, args []string) (err error) {
+// nodeAction returns the function of a command whose argument is a node.
+func (a *admin) nodeAction(f func(context.Context, *server.AdminClient, uint32) error) func(*cobra.Command, []string) error {
+	return func(_ *cobra.Command, args []string) (err error) {
 		var node uint32 // 0 is the node at --host
 		if len(args) == 1 {
 			if node, err = parseNode(args[0]); err != nil {
 				return err
 			}
-		}
-		if !cmd.Flags().Changed("timeout") && timeout != 0 {
-			a.timeout = timeout
 		}
 		return a.run(func(ctx context.Context, c *server.AdminClient) error { return f(ctx, c, node) })
 	}
@@ -152,7 +149,7 @@ func (a *admin) nodeAction(timeout time.Duration, f func(context.Context, *serve
 const decommissionPoll = time.Second
 
 func newNodeDecommission(a *admin) *cobra.Command {
-	return &cobra.Command{
+	return a.withTimeout(24*time.Hour, &cobra.Command{
 		Use:   "decommission NODE",
 		Short: "Move everything off a node, for good",
 		Long: `Move all replicas of a node to others and wait until none is left. Then the node can
@@ -164,8 +161,8 @@ three live nodes would remain; start another node first. If a node fails later, 
 replicas that have no other place stay, and the command says what it waits for. In a
 cluster of two nodes, each range has one replica, which moves.`,
 		Args: oneArg,
-		RunE: a.nodeAction(24*time.Hour, decommission),
-	}
+		RunE: a.nodeAction(decommission),
+	})
 }
 
 func decommission(ctx context.Context, c *server.AdminClient, node uint32) error {
@@ -202,7 +199,7 @@ func newNodeRecommission(a *admin) *cobra.Command {
 		Use:   "recommission NODE",
 		Short: "Take back a decommission that has not finished",
 		Args:  oneArg,
-		RunE: a.nodeAction(0, func(ctx context.Context, c *server.AdminClient, node uint32) error {
+		RunE: a.nodeAction(func(ctx context.Context, c *server.AdminClient, node uint32) error {
 			s, err := c.Recommission(ctx, node)
 			if err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/cmd/spanlite/config"
+	"github.com/spanlite/spanlite/server/doctor"
 )
 
 // This file runs the program as a process, and treats it as systemd and logrotate do.
@@ -237,4 +239,33 @@ func TestRefusedStartKeepsCrashReport(t *testing.T) {
 	report, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Contains(t, string(report), "goroutine")
+}
+
+func TestHelpShowsTimeout(t *testing.T) {
+	for command, end := range map[string]string{
+		"standby follow": "0: never", "standby status": "(default 1m0s)", "debug recover": "(default 1h0m0s)",
+		"node may-stop": "(default 24h0m0s)", "node drain": "(default 1h0m0s)", "node decommission": "(default 24h0m0s)",
+	} {
+		lines := regexp.MustCompile(`--timeout duration.*`).FindAllString(succeed(t, nil, strings.Fields(command+" --help")...), -1)
+		require.Len(t, lines, 1, command)
+		require.True(t, strings.HasSuffix(lines[0], end), "%s: %s", command, lines[0])
+	}
+}
+
+func TestDoctorReportsIncompleteCheck(t *testing.T) {
+	for check, verdict := range map[string]string{"unchecked": "was not checked", "insecure": "No finding needs attention"} {
+		var out strings.Builder
+		require.NoError(t, printFindings(&out, []doctor.Finding{{Severity: doctor.Notice, Check: check}}, "table"))
+		require.Regexp(t, verdict+`.*\n$`, out.String())
+	}
+}
+
+func TestShellFindsPasswordOfOtherRole(t *testing.T) {
+	v, file := newVictim(t), filepath.Join(t.TempDir(), "pgpass")
+	v.must(t, v.root, `CREATE USER "o'b c" PASSWORD 'other'`)
+	require.NoError(t, os.WriteFile(file, []byte(v.node.SQLAddr()+":defaultdb:o'b c:other\n"), 0o600))
+	for _, variable := range []string{"PGPASSWORD=other", "PGPASSFILE=" + file} {
+		out := succeed(t, []string{variable}, "sql", v.url("eve")+"&password="+url.PathEscape(evesPassword), "-e", `\c - "o'b c"`)
+		require.Contains(t, out, `as user "o'b c"`)
+	}
 }

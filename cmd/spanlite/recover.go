@@ -39,14 +39,11 @@ confirm. Then the surviving nodes restart. The lost nodes can never come back.`,
 				}
 				lost = append(lost, keys.NodeID(node))
 			}
-			if !cmd.Flags().Changed("timeout") {
-				a.timeout = time.Hour
-			}
 			return recoverCluster(a, lost, yes)
 		},
 	}
 	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for a confirmation")
-	return cmd
+	return a.withTimeout(time.Hour, cmd)
 }
 
 // recoverCluster shows what may be lost, asks for a confirmation, and carries out the recovery.

@@ -59,9 +59,6 @@ waits until the standby serves reads. If you interrupt it, the copy continues.`,
 			for host := range strings.SplitSeq(args[0], ",") {
 				req.Addrs = append(req.Addrs, (&admin{host: host}).addr())
 			}
-			if !cmd.Flags().Changed("timeout") {
-				a.timeout = 0
-			}
 			return a.change(func(ctx context.Context, c *server.AdminClient) (string, error) {
 				_, err := c.Follow(ctx, req, warn)
 				return "", err
@@ -72,7 +69,7 @@ waits until the standby serves reads. If you interrupt it, the copy continues.`,
 	f.DurationVar(&req.LagMax, "max-lag", 24*time.Hour, "how long the primary keeps its history for a standby that is behind")
 	f.BoolVar(&req.Discard, "discard", false, "let a former primary drop the writes that the new primary lacks")
 	f.BoolVar(&req.Copy, "copy", false, "copy all rows again, if the history is gone")
-	return cmd
+	return a.withTimeout(0, cmd)
 }
 
 func newPromote(a *admin) *cobra.Command {

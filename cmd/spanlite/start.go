@@ -16,6 +16,7 @@ import (
 
 	"github.com/spanlite/spanlite/cmd/spanlite/config"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/report"
 )
 
 func newStart() *cobra.Command {
@@ -121,6 +122,11 @@ func (o *startOptions) resolve() error {
 	}
 	o.cfg.KeepHistory, o.cfg.Parts = true, allParts()
 	o.cfg.Log.File, o.cfg.Flags = o.log.file, config.Values(o.flags)
+	for name, value := range o.cfg.Flags {
+		if strings.Contains(value, "://") { // a report has no URLs
+			o.cfg.Flags[name] = report.Hidden
+		}
+	}
 	for _, name := range storeFlags {
 		if o.cfg.Gateway && config.Source(o.flags.Lookup(name)) != "" {
 			return fmt.Errorf("a gateway node stores nothing, so --gateway excludes --%s", name)
@@ -171,10 +177,11 @@ store, the certificates or any port.`,
 				return usageError{err}
 			}
 			o.warnOfVariables(slog.Default())
+			values := config.Values(o.flags)
 			t := &table{columns: []string{"flag", "value", "from"}}
 			for _, name := range config.Names(o.flags) {
 				if source := config.Source(o.flags.Lookup(name)); source != "" {
-					t.rows = append(t.rows, []string{name, o.cfg.Flags[name], source})
+					t.rows = append(t.rows, []string{name, values[name], source})
 				}
 			}
 			return t.print(os.Stdout, format)

@@ -119,7 +119,8 @@ func (m *migration) explainHalfDone(ctx context.Context) error {
 // alter runs the statement in a transaction that it leaves open. It has the role of the source, which owns new objects. The result
 // has a sample of each new column with a default: 1 if its first 10,000 values are equal and otherwise 2, followed by one of the values.
 func (m *migration) alter(ctx context.Context, s *session, defaults map[string]string) (samples map[string]string, err error) {
-	const columns = `SELECT attrelid || ' ' || attnum, c.oid::regclass, quote_ident(attname), (atthasdef OR attidentity <> '') AND attgenerated = ''
+	const columns = `SELECT attrelid || ' ' || attnum, c.oid::regclass, quote_ident(attname),
+		  (atthasdef OR attidentity <> '' OR atttypid IN (SELECT oid FROM pg_type WHERE typdefaultbin IS NOT NULL)) AND attgenerated = ''
 		FROM pg_attribute JOIN pg_class c ON c.oid = attrelid JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'r' AND attnum > 0 AND ` + withinReach
 	before, err := s.pairs(ctx, columns)
 	if err != nil {

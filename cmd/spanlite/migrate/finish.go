@@ -72,13 +72,14 @@ func (m *migration) restoreIdentities(ctx context.Context, s *side) error {
 	if err != nil {
 		return err
 	}
-	tables, err := s.relations(ctx, "c.relkind = 'r'")
-	for table, identity := range identities {
-		if !has(tables, table) {
+	oids, err := s.tableOIDs(ctx, "c.relreplident = 'f'")
+	for table, oid := range oids {
+		identity, ok := identities[oid]
+		if !ok {
 			continue
 		}
 		if identity != "DEFAULT" && identity != "NOTHING" {
-			return s.invalidFact(factIdentity + table)
+			return s.invalidFact(factIdentity + oid)
 		}
 		if err := m.politely(ctx, s.session, table, "ALTER TABLE IF EXISTS ONLY "+table+" REPLICA IDENTITY "+identity); err != nil {
 			return err

@@ -255,7 +255,7 @@ const (
 	factUnchecked  = "unchecked "   // source: the statement that validates it
 	factObjects    = "objects"      // follower: the digest of the large objects that the command has left there
 	factHalfDone   = "half done"    // follower: the time of a change of its schema that the leader may lack
-	factIdentity   = "identity "    // both sides: the replica identity that a table had
+	factIdentity   = "identity "    // both sides: the replica identity that a table had, by its OID, which a rename keeps
 	factSequence   = "sequence "    // follower: the value that the command has given to a sequence
 )
 

@@ -37,6 +37,17 @@ func (s *session) relations(ctx context.Context, condition string) ([]string, er
 	return s.names(ctx, "SELECT n.nspname, c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE "+withinReach+" AND "+condition)
 }
 
+// tableOIDs returns the OIDs of the application's tables c that meet a condition, by their names.
+func (s *session) tableOIDs(ctx context.Context, condition string) (map[string]string, error) {
+	rows, err := s.query(ctx, "SELECT n.nspname, c.relname, c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind = 'r' AND "+
+		withinReach+" AND "+condition)
+	oids := make(map[string]string, len(rows))
+	for _, r := range rows {
+		oids[quote.Qualified(r[0], r[1])] = r[2]
+	}
+	return oids, err
+}
+
 // names returns the sorted qualified names from a query for schemas and names.
 func (s *session) names(ctx context.Context, query string) (names []string, err error) {
 	rows, err := s.query(ctx, query)
@@ -145,15 +156,15 @@ func (m *migration) findTables(ctx context.Context) (err error) {
 // identifyRows gives each table without a key the replica identity FULL. Otherwise, its publication would make updates fail.
 func (m *migration) identifyRows(ctx context.Context, s *side) error {
 	for identity, condition := range map[string]string{"DEFAULT": "c.relreplident IN ('d', 'i')", "NOTHING": "c.relreplident = 'n'"} {
-		names, err := s.relations(ctx, "c.relkind = 'r' AND "+condition)
+		oids, err := s.tableOIDs(ctx, condition)
 		if err != nil {
 			return err
 		}
 		for _, t := range m.streamed {
-			if !t.keyless || !has(names, t.name) {
+			if !t.keyless || oids[t.name] == "" {
 				continue
 			}
-			err := m.politely(ctx, s.session, t.name, "ALTER TABLE ONLY "+t.name+" REPLICA IDENTITY FULL", remember(factIdentity+t.name, identity))
+			err := m.politely(ctx, s.session, t.name, "ALTER TABLE ONLY "+t.name+" REPLICA IDENTITY FULL", remember(factIdentity+oids[t.name], identity))
 			if err != nil {
 				return err
 			}

@@ -147,11 +147,26 @@ func connectTo(ctx context.Context, s *Shell, arguments string) (err error) {
 		if role := unquote(words[1]); words[1] != "-" && role != server.User {
 			server.User, server.Password = role, ""
 		}
+		if server.Password == "" {
+			server.Password = storedPassword(server)
+		}
 	}
 	if err := s.connect(ctx, server); err != nil {
 		return err
 	}
 	return showConnection(ctx, s, "")
+}
+
+// storedPassword returns the password for a connection from PGPASSWORD or the password file, or "".
+func storedPassword(server *pgconn.Config) string {
+	escape := strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace
+	// This configuration never connects, so it needs no certificates.
+	found, err := pgconn.ParseConfig(fmt.Sprintf("host='%s' port=%d dbname='%s' user='%s' sslmode=disable sslrootcert=''",
+		escape(server.Host), server.Port, escape(cmp.Or(server.Database, server.User)), escape(server.User)))
+	if err != nil {
+		return "" // the URL has overridden an invalid variable
+	}
+	return found.Password
 }
 
 func showConnection(ctx context.Context, s *Shell, _ string) error {

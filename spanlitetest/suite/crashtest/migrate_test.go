@@ -562,3 +562,26 @@ func TestMigrateRestoredTable(t *testing.T) {
 	require.Empty(t, answer(c.nodes[0].libpqURL(), "CREATE DATABASE copied;\nGRANT CONNECT ON DATABASE copied TO "+role))
 	m.run("--finish", 0)
 }
+
+// TestMigrateExecute adds columns whose domains have defaults, and renames tables without keys.
+func TestMigrateExecute(t *testing.T) {
+	o, c := startOrigin(t), newCluster(t, 1)
+	m := &move{t: t, bin: c.bin, pgBin: o.bin, source: strings.Replace(o.url, "/postgres?", "/shop?", 1), target: strings.Replace(c.nodes[0].libpqURL(), "defaultdb", "shop", 1)}
+	require.Empty(t, answer(o.url, "CREATE DATABASE shop"))
+	require.Empty(t, answer(m.source, `CREATE DOMAIN moment timestamptz DEFAULT now(); CREATE DOMAIN one int DEFAULT 1;
+		CREATE TABLE a AS SELECT 1 k; CREATE TABLE b (k int); ALTER TABLE b REPLICA IDENTITY FULL`))
+	m.run("--accept", 0)
+	m.run("--execute=CREATE DOMAIN nested moment", 0)
+	for _, domain := range []string{"moment", "nested"} {
+		m.run("--execute=ALTER TABLE a ADD t "+domain, 1, "the rows would get other values")
+	}
+	for _, change := range []string{"a ADD n one", "a ALTER k TYPE text", "a RENAME TO c", "b RENAME TO a"} {
+		m.run("--execute=ALTER TABLE "+change, 0)
+	}
+	require.Empty(t, answer(m.source, "TRUNCATE c"))
+	m.run("", 0, "no difference")
+	m.run("--finish", 0)
+	for _, url := range []string{m.source, m.target} {
+		require.Equal(t, "a|f\nc|d\n", answer(url, "SELECT relname, relreplident FROM pg_class WHERE relname IN ('a', 'c') ORDER BY 1"))
+	}
+}
