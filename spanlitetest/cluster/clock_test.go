@@ -56,3 +56,14 @@ func TestAdvanceDuringFaults(t *testing.T) {
 		require.NoError(t, insert(c.DB(3), 3))
 	})
 }
+
+func TestRepairEndsDrift(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, _ := start(t, 0)
+		c.DriftClock(3, 50_000)
+		require.Eventually(t, c.Node(3).Clock().Drifts, time.Minute, time.Second)
+		require.NoError(t, c.Repair(t.Context()))
+		db := c.DB(3)
+		require.Eventually(t, func() bool { return insert(db, 1) == nil }, time.Minute, time.Second)
+	})
+}

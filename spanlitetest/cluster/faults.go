@@ -231,6 +231,7 @@ func (c *Cluster) repair(ctx context.Context) error {
 	var wg sync.WaitGroup // a node may need the others for a quorum
 	for _, node := range c.all() {
 		c.SkewClock(node, 0)
+		c.DriftClock(node, 0)
 		c.Unstall(node)
 		wg.Go(func() {
 			if err := c.Restart(ctx, node); !errors.Is(err, errRunning) {
