@@ -146,9 +146,16 @@ func (g *gateway) Statistics(ctx context.Context, req observe.StatisticsRequest)
 }
 
 // Signal implements host.Cluster.
-func (g *gateway) Signal(ctx context.Context, req host.SignalRequest) (result host.SignalResult) {
-	askOthers(ctx, g.cluster, callSignal, req, func(reply host.SignalResult) { result = max(result, reply) })
-	return result
+func (g *gateway) Signal(ctx context.Context, req host.SignalRequest, nodes ...keys.NodeID) (result host.SignalResult, at keys.NodeID) {
+	if len(nodes) == 0 {
+		nodes = g.cluster.peers.Live()
+	}
+	peer.Ask(ctx, g.cluster.peers, nodes, peer.Timeout, callSignal, req, func(node keys.NodeID, reply host.SignalResult) {
+		if reply >= result {
+			result, at = reply, node
+		}
+	})
+	return result, at
 }
 
 // askOthers sends a call to all other live nodes. It calls f for each reply that arrives in time, one after the other.

@@ -62,9 +62,8 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	if p.Failure != nil {
 		return &Cursor{}, p.Failure
 	}
-	if c.AtBind != nil && c.AtBind.Spilled() && !p.ReadOnly { // ChangedSinceBind would miss rows
-		return &Cursor{}, sqlstate.Unsupported("a large write between Bind and Execute of a query that locks rows").
-			WithHint("Bind the query after the write.")
+	if c.AtBind != nil && c.AtBind.Spilled() && !p.ReadOnly {
+		return &Cursor{}, errSpilledSinceBind()
 	}
 	cur := spareCursor(c, p)
 	if cur == nil {
@@ -83,6 +82,12 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	}
 	cur.params, cur.subqueries = c.Eval.Params, c.Eval.Subqueries
 	return cur, err
+}
+
+// errSpilledSinceBind refuses to lock rows after a spill, because ChangedSinceBind would miss changed rows.
+func errSpilledSinceBind() error {
+	return sqlstate.Unsupported("a large write between Bind and Execute of a query that locks rows").
+		WithHint("Bind the query after the write.")
 }
 
 // Eval returns the context in which the plan's expressions are evaluated.

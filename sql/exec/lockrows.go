@@ -183,6 +183,9 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 // those that a function of the statement has changed since the operator was opened, without locking them. UPDATE and DELETE get such
 // a row as it was read, and report the error. Rows that the statement's WITH queries have changed stay.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
+	if l.r.AtBind != nil && l.r.AtBind.Spilled() {
+		return errSpilledSinceBind()
+	}
 	v := l.b.Cols[t.KeyOrd]
 	ks := make([][]byte, 0, len(l.held))
 	var asRead []int // positions in ks

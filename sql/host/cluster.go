@@ -35,8 +35,9 @@ type Cluster interface {
 	AllSessions(ctx context.Context) ([]observe.Activity, error)
 	// Statistics returns the statistics of the other nodes that answer.
 	Statistics(ctx context.Context, req observe.StatisticsRequest) []observe.Statistics
-	// Signal sends a request to the other nodes. It returns the answer of the node that has the session.
-	Signal(ctx context.Context, req SignalRequest) SignalResult
+	// Signal sends a request to the given nodes, or else to all others. It prefers the answer of the node that has the session.
+	// It also returns the node of the answer, or 0 if none has answered.
+	Signal(ctx context.Context, req SignalRequest, nodes ...keys.NodeID) (SignalResult, keys.NodeID)
 }
 
 // statistics returns the statistics of all nodes, with this node first.

@@ -83,10 +83,10 @@ var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (typ
 		return portOf(s.State.Args.LocalAddr), nil
 	},
 	"pg_cancel_backend(int4) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return s.signal(uint32(args[0].Int()), false)
+		return s.signal(uint32(args[0].Int()), false, 0)
 	},
 	"pg_terminate_backend(pid int4, timeout int8 = 0) volatile returns bool": func(s *Session, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		return s.terminate(uint32(args[0].Int()), args[1].Int())
+		return s.signal(uint32(args[0].Int()), true, args[1].Int())
 	},
 	"pg_blocking_pids(int4) volatile returns _int4": func(s *Session, ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {
 		return s.Node.blockingPIDs(ec.Ctx, uint32(args[0].Int()))

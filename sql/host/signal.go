@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -45,28 +46,22 @@ func MaySignal(coll *catalog.Collection, user, target catalog.ID) SignalResult {
 	return SignalSent
 }
 
-// signal sends the signal of pg_cancel_backend or pg_terminate_backend.
-func (s *Session) signal(pid uint32, terminate bool) (types.Datum, error) {
-	result := s.Node.SendSignal(s.State, pid, terminate)
-	if result == SignalNoSession {
-		s.State.Warning(sqlstate.Warning, "PID %d is not a PostgreSQL backend process", int32(pid))
-	}
-	return types.NewBool(result == SignalSent), result.Refusal(terminate)
-}
-
 // terminatePoll is the pause between two checks whether a terminated session has ended.
 const terminatePoll = 20 * time.Millisecond
 
-// terminate implements pg_terminate_backend. With a positive timeout, it waits for the end of the session.
-func (s *Session) terminate(pid uint32, timeoutMillis int64) (types.Datum, error) {
+// signal implements pg_cancel_backend and pg_terminate_backend. With a positive timeout, it waits for the end of the session.
+func (s *Session) signal(pid uint32, terminate bool, timeoutMillis int64) (types.Datum, error) {
 	if timeoutMillis < 0 {
 		return types.Null, sqlstate.New(sqlstate.NumericOutOfRange, `"timeout" must not be negative`)
 	}
-	sent, err := s.signal(pid, true)
-	if err != nil || !sent.Bool() || timeoutMillis == 0 {
-		return sent, err
+	result, at := s.Node.SendSignal(s.State, pid, terminate)
+	if result == SignalNoSession {
+		s.State.Warning(sqlstate.Warning, "PID %d is not a PostgreSQL backend process", int32(pid))
 	}
-	for began := time.Now(); s.Node.deliver(s.State, SignalRequest{PID: pid, Probe: true}) != SignalNoSession; {
+	if result != SignalSent || timeoutMillis == 0 {
+		return types.NewBool(result == SignalSent), result.Refusal(terminate)
+	}
+	for began := time.Now(); !s.hasEnded(pid, at); {
 		if time.Since(began).Milliseconds() >= timeoutMillis {
 			s.State.Warning(sqlstate.Warning, "backend with PID %d did not terminate within %d milliseconds", int32(pid), timeoutMillis)
 			return types.NewBool(false), nil
@@ -75,18 +70,25 @@ func (s *Session) terminate(pid uint32, timeoutMillis int64) (types.Datum, error
 			return types.Null, err
 		}
 	}
-	return sent, nil
+	return types.True, nil
 }
 
-// SendSignal cancels the statement of the session with a process ID, or ends that session. It can be on any node.
-func (node *Node) SendSignal(from *session.State, pid uint32, terminate bool) SignalResult {
-	return node.deliver(from, SignalRequest{PID: pid, Terminate: terminate})
+// hasEnded reports whether a node confirms the end of its session. A silent node may still run the session.
+func (s *Session) hasEnded(pid uint32, at keys.NodeID) bool {
+	req := SignalRequest{PID: pid, Probe: true, User: s.State.UserID}
+	if at == 0 {
+		return s.Node.Local.Signal(req) == SignalNoSession
+	}
+	result, from := s.Node.Cluster.Signal(s.State.Ctx, req, at)
+	return from == at && result == SignalNoSession
 }
 
-func (node *Node) deliver(from *session.State, req SignalRequest) SignalResult {
-	req.User = from.UserID
+// SendSignal cancels the statement of the session with a process ID, or ends that session. It also returns the session's node, or 0
+// for this node.
+func (node *Node) SendSignal(from *session.State, pid uint32, terminate bool) (SignalResult, keys.NodeID) {
+	req := SignalRequest{PID: pid, Terminate: terminate, User: from.UserID}
 	if result := node.Local.Signal(req); result != SignalNoSession {
-		return result
+		return result, 0
 	}
 	return node.Cluster.Signal(from.Ctx, req)
 }

@@ -28,6 +28,9 @@ func (vs *Variables) Storable(stmt *ast.AlterSetting) (name, value string, err e
 		return "", "", err
 	}
 	v, known := settings.Lookup(name)
+	if known && v.NoReset && stmt.System {
+		return "", "", sqlstate.New(sqlstate.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", name)
+	}
 	if known && v.Context == settings.Sighup && !stmt.System {
 		err := sqlstate.New(sqlstate.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed now", v.Name)
 		if !v.PerDatabase {

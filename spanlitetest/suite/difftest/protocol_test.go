@@ -167,6 +167,8 @@ func TestLimitsOfBoundQueries(t *testing.T) {
 	const large = "update t set n = 9; insert into t select generate_series(10, 60000)"
 	require.Contains(t, play("select count(*), sum(n) from t", large, "rollback"), `row ["4" "3"]`)
 	require.Contains(t, play("select id from t for update", large, "rollback"), "ERROR 0A000")
+	const fetchOne = "update t set n = 1 where id = 2; fetch from p; "
+	require.Contains(t, play("select id from t for update", fetchOne+large+"; fetch all from p", "rollback"), "ERROR 0A000")
 	require.Contains(t, play("select id from t", "truncate t", "rollback"), "ERROR 55006")
 	require.Contains(t, play("select total()", "create index on t (n)", "rollback"), "ERROR 55006")
 	require.NotContains(t, play("select total()", "select 1; fetch all from p; truncate t", "rollback"), "ERROR 55006")

@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
@@ -221,5 +223,36 @@ func TestStatementsOutsideOfBlocks(t *testing.T) {
 			refused(t, s, "SELECT; "+text, "25001", "cannot run inside a transaction block", "")
 			exec(t, s, text)
 		}
+	})
+}
+
+// TestTerminateOnSilentNode checks that pg_terminate_backend waits until the session's own node confirms the end.
+func TestTerminateOnSilentNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var afterCommit atomic.Pointer[func()]
+		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) {
+			cfg.BeforeCommit.Idle = nil
+			cfg.BeforeCommit.Run = func(string) (func(), error) {
+				if f := afterCommit.Swap(nil); f != nil {
+					return *f, nil
+				}
+				return nil, nil
+			}
+		}})
+		admin, idle, busy := connect(t, c, 1), connect(t, c, 2), connect(t, c, 3)
+		const terminate = "SELECT pg_terminate_backend(%d, 30000)"
+		endIdle, endBusy := fmt.Sprintf(terminate, idle.conn.PID()), fmt.Sprintf(terminate, busy.conn.PID())
+		exec(t, admin, "CREATE TABLE t (id int)")
+		held, release := make(chan struct{}), make(chan struct{})
+		afterCommit.Store(new(func() { close(held); <-release }))
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		defer c.Heal()
+		defer close(release)
+		wg.Go(func() { _, _ = busy.Exec(t.Context(), "INSERT INTO t VALUES (1)") })
+		<-held
+		time.AfterFunc(time.Second, func() { c.Partition(3) })
+		require.Equal(t, [][]string{{"f"}}, exec(t, admin, endBusy))
+		require.Equal(t, [][]string{{"t"}}, exec(t, admin, endIdle))
 	})
 }

@@ -173,6 +173,11 @@ commit;
 
 -- Parameters.
 grant set on parameter session_replication_role, "Mb"."Custom" to mb_ann with grant option;
+alter system set transaction_isolation = serializable;
+alter system set transaction_read_only = off;
+alter system reset transaction_deferrable;
+alter system set role = root;
+alter system set session_authorization = root;
 grant alter system on parameter work_mem to mb_ann;
 grant select on parameter work_mem to mb_ann;
 grant set on kept to mb_ann;
