@@ -37,6 +37,16 @@ func TestHealthNeedsCatalogLease(t *testing.T) {
 	require.ErrorContains(t, n.gateway.health(t.Context()), "catalog lease")
 }
 
+func TestRollbacksOfClosedSessions(t *testing.T) {
+	for statement, want := range map[string]int64{"SELECT 1": 0, "BEGIN": 1} {
+		n := startNode(t, inMemory())
+		require.NoError(t, connectTo(t, t.Context(), n).exec(t.Context(), statement))
+		c := connectTo(t, t.Context(), n)
+		c.must(t.Context(), "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity WHERE query = '"+statement+"'")
+		require.Equal(t, want, n.gateway.sql.Observer().Metrics.Rollbacks.Load(), statement)
+	}
+}
+
 func TestHTTP(t *testing.T) {
 	cfg := inMemory()
 	cfg.Console = console.Routes

@@ -196,7 +196,7 @@ type Metrics struct {
 	Merges            atomic.Uint64 `help:"Merges that replicas of this store have applied."`
 	ReplicasAdded     atomic.Uint64 `help:"Replicas that this store has added to its ranges as their leaseholder."`
 	ReplicasRemoved   atomic.Uint64 `help:"Replicas that this store has removed from its ranges as their leaseholder."`
-	LeaseTransfers    atomic.Uint64 `help:"Lease transfers that this store has started."`
+	LeaseTransfers    atomic.Uint64 `help:"Leases that this store has transferred."`
 	LoadMoves         atomic.Uint64 `help:"Leases that this store has given away because of load, or to bring them to their clients or to related ranges."`
 	ReplicasDestroyed atomic.Uint64 `help:"Replicas whose data was deleted from this store."`
 	GCVersions        atomic.Uint64 `help:"Old versions that garbage collection has removed."`
@@ -204,7 +204,7 @@ type Metrics struct {
 	IntentsCleaned    atomic.Uint64 `help:"Old intents of dead coordinators that were resolved."`
 	DirectoryWrites   atomic.Uint64 `help:"Updates of the range directory."`
 	ConsistencyChecks atomic.Uint64 `help:"Comparisons of the replicas of a range."`
-	ReplicasDiffer    atomic.Uint64 `help:"Replicas that differed from the majority in such a comparison."`
+	ReplicasDiffer    atomic.Uint64 `help:"Replicas that differed from the majority in a comparison."`
 	QueueErrors       atomic.Uint64 `help:"Errors of background work on ranges. The work is retried."`
 	FailedReplicas    atomic.Int64  `kind:"gauge" help:"Replicas that have stopped because of an error."`
 

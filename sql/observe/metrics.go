@@ -16,7 +16,7 @@ type Metrics struct {
 	Statements atomic.Int64 `help:"Executed statements."`
 	Commits    atomic.Int64 `help:"Committed transactions of sessions."`
 	Rollbacks  atomic.Int64 `help:"Rolled back transactions of sessions."`
-	PlanHits   atomic.Int64 `help:"Statements whose plan was in the cache."`
+	PlanHits   atomic.Int64 `help:"Lookups that have found a plan in the cache. A prepared statement keeps its plan."`
 	PlanMisses atomic.Int64 `help:"Statements that had to be planned."`
 
 	PushdownFallbacks atomic.Int64 `help:"Scans that have read plain rows because their pushed-down work failed."`
