@@ -58,7 +58,7 @@ func (c *Clock) Adjust(f func(*Interval)) Interval {
 	}
 	if i.Valid() && !i.steady {
 		i.steady = true
-		c.steadySince.Raise(c.skipped(i.Latest).Add(slack))
+		c.steadySince.Raise(c.skipped(i.Latest))
 	}
 	c.interval.Store(&i)
 	return i
@@ -140,7 +140,7 @@ func (c *Clock) AgeWithin(d time.Duration) time.Duration {
 		d -= (slowdown + Spread).Of(d)
 	}
 	d -= c.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is
-	return min(d, c.Now().Sub(c.steadySince.Load()))
+	return min(d, c.Now().Sub(c.steadySince.Load().Add(slack)))
 }
 
 // Drifts returns Interval.Drifts.

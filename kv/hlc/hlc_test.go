@@ -94,9 +94,12 @@ func TestAgeWithinAfterSourceIsSetBack(t *testing.T) {
 	c := NewClock(func() int64 { return wall.Microseconds() }, 0)
 	require.Equal(t, time.Minute, c.AgeWithin(time.Minute))
 	wall -= time.Hour
-	require.Zero(t, c.AgeWithin(time.Minute))
+	commit := c.Now()
+	require.Negative(t, c.AgeWithin(time.Minute))
 	wall += time.Hour + time.Second
-	require.Equal(t, time.Second, c.AgeWithin(time.Minute))
+	age := c.AgeWithin(time.Minute)
+	require.InDelta(t, time.Second, age, float64(time.Millisecond))
+	require.Greater(t, FromMicros(wall.Microseconds()).Add(-age), commit)
 	wall += time.Hour
 	require.Equal(t, time.Minute, c.AgeWithin(time.Minute))
 }

@@ -142,8 +142,8 @@ func (r *run) watchIntervals(ctx context.Context) {
 	}
 }
 
-// synchronized reports whether a node runs and knows the cluster's time.
-func (r *run) synchronized(node int) bool {
+// steady reports whether a node runs, and its clock has lost at most staleMargin within staleBound.
+func (r *run) steady(node int) bool {
 	n := r.c.Node(node)
-	return n != nil && r.frozen.Load() != int64(node) && n.Clock().Synchronized()
+	return n != nil && r.frozen.Load() != int64(node) && n.Clock().AgeWithin(staleBound) >= staleBound-staleMargin
 }

@@ -99,8 +99,8 @@ var staleBegins = []string{
 
 func (w *stale) read(cl *client) {
 	began, begin := time.Now(), staleBegins[cl.rng.IntN(len(staleBegins))]
-	if strings.Contains(begin, "AS OF") && !cl.r.synchronized(cl.s.node) {
-		began = cl.r.began // the interval counts from the node's clock, which may be far behind
+	if strings.Contains(begin, "AS OF") && !cl.r.steady(cl.s.node) {
+		began = cl.r.began // the interval counts on the node's clock, which may be far behind or may have stood still
 	}
 	if _, err := cl.s.Exec(cl.ctx, fmt.Sprintf("SET spanlite.max_staleness = %d", staleBound.Milliseconds())); err != nil {
 		return
