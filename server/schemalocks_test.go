@@ -365,3 +365,26 @@ func TestDiscardOfUncommittedTables(t *testing.T) {
 	require.Equal(t, "42P01", code(c.exec(ctx, "TABLE uncommitted")))
 	c.must(ctx, "DISCARD TEMP")
 }
+
+// TestActionOfFailedForeignKey plans a write while a foreign key is being added, and runs its action after the validation has failed.
+func TestActionOfFailedForeignKey(t *testing.T) {
+	for _, write := range []string{"DELETE FROM p", "UPDATE p SET a = 3"} {
+		ctx, n := t.Context(), startNode(t, inMemory())
+		watch, holder, migrator, writer := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+		watch.must(ctx, "CREATE TABLE p (a int PRIMARY KEY); CREATE TABLE c (a int); INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)")
+		watch.must(ctx, "SELECT pg_advisory_lock(1)")
+		holder.must(ctx, "BEGIN; INSERT INTO c VALUES (2)")
+		added, written := make(chan error, 1), make(chan error, 1)
+		go func() {
+			added <- migrator.exec(ctx, "ALTER TABLE c ADD FOREIGN KEY (a) REFERENCES p ON DELETE CASCADE ON UPDATE SET NULL")
+		}()
+		awaitBlocked(t, ctx, watch, migrator)
+		go func() { written <- writer.exec(ctx, write+" WHERE pg_advisory_xact_lock(1) IS NOT NULL") }()
+		awaitBlocked(t, ctx, watch, writer)
+		holder.must(ctx, "COMMIT")
+		require.Equal(t, "23503", code(<-added))
+		watch.must(ctx, "SELECT pg_advisory_unlock(1)")
+		require.NoError(t, <-written, write)
+		watch.await("SELECT sum(a) FROM c", "[3]")
+	}
+}
