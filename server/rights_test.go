@@ -221,3 +221,16 @@ func connectAsRole(t *testing.T, n *Node, role string) client {
 	t.Cleanup(func() { _ = c.Close(context.Background()) })
 	return client{t, c}
 }
+
+// TestRootCannotBeLockedOut tries the changes after which the certificate of root would no longer log in.
+func TestRootCannotBeLockedOut(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	connectTo(t, ctx, n).must(ctx, "create role boss login superuser")
+	boss := connectAsRole(t, n, "boss")
+	for _, change := range []string{"nosuperuser", "nologin", "rename to other"} {
+		t.Run(change, func(t *testing.T) { require.Equal(t, "0A000", code(boss.exec(ctx, "alter role root "+change))) })
+	}
+	require.Equal(t, "2BP01", code(boss.exec(ctx, "drop role root")))
+	boss.must(ctx, "alter role root login connection limit 0 valid until '2000-01-01'")
+	require.Equal(t, "[root]", connectTo(t, ctx, n).line("select current_user"))
+}

@@ -21,6 +21,11 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
+// turnsOff reports whether the options set a flag to false.
+func turnsOff(opts []ast.Option, name string) bool {
+	return hasOption(opts, name, false) && !hasOption(opts, name, true)
+}
+
 // hasOption reports whether a flag is among the options. If on is set, the flag must also be true.
 func hasOption(opts []ast.Option, name string, on bool) bool {
 	return slices.ContainsFunc(opts, func(o ast.Option) bool {
@@ -277,11 +282,23 @@ func mayAlterAttributes(x *change.Txn, id catalog.ID, opts []ast.Option) error {
 	case onlyPassword && !manages(x, id):
 		return deniedRole("alter").
 			WithDetail("To change another role's password, the current user must have the CREATEROLE attribute and the ADMIN option on the role.")
-	case id == catalog.RoleRoot && hasOption(opts, "superuser", false) && !hasOption(opts, "superuser", true):
+	case id == catalog.RoleRoot && turnsOff(opts, "superuser"):
 		return sqlstate.New(sqlstate.FeatureNotSupported, "permission denied to alter role").
 			WithDetail("The bootstrap superuser must have the SUPERUSER attribute.")
 	}
-	return requireManager(x, id, "alter")
+	if err := requireManager(x, id, "alter"); err != nil {
+		return err
+	}
+	if id == catalog.RoleRoot && turnsOff(opts, "login") {
+		return errLocksOutRoot("alter")
+	}
+	return nil
+}
+
+// errLocksOutRoot refuses a change after which root could not log in. PostgreSQL permits it, because its single-user mode can undo it.
+func errLocksOutRoot(verb string) error {
+	return sqlstate.New(sqlstate.FeatureNotSupported, "permission denied to %s role", verb).
+		WithDetail("The role root must keep its name and the LOGIN attribute, because administrative commands use it.")
 }
 
 // RenameRole runs ALTER ROLE ... RENAME.
@@ -310,6 +327,9 @@ func RenameRole(x *change.Txn, stmt *ast.Rename) error {
 	}
 	if err := requireManager(x, role.ID, "rename"); err != nil {
 		return err
+	}
+	if role.ID == catalog.RoleRoot {
+		return errLocksOutRoot("rename")
 	}
 	return x.SetName(role.ID, stmt.New)
 }
