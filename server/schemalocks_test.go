@@ -366,25 +366,31 @@ func TestDiscardOfUncommittedTables(t *testing.T) {
 	c.must(ctx, "DISCARD TEMP")
 }
 
-// TestActionOfFailedForeignKey plans a write while a foreign key is being added, and runs its action after the validation has failed.
+// TestActionOfFailedForeignKey writes the referenced table while a foreign key is being added. The validation then fails, so the
+// key must not have changed a row.
 func TestActionOfFailedForeignKey(t *testing.T) {
-	for _, write := range []string{"DELETE FROM p", "UPDATE p SET a = 3"} {
-		ctx, n := t.Context(), startNode(t, inMemory())
-		watch, holder, migrator, writer := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
-		watch.must(ctx, "CREATE TABLE p (a int PRIMARY KEY); CREATE TABLE c (a int); INSERT INTO p VALUES (1); INSERT INTO c VALUES (1)")
-		watch.must(ctx, "SELECT pg_advisory_lock(1)")
-		holder.must(ctx, "BEGIN; INSERT INTO c VALUES (2)")
-		added, written := make(chan error, 1), make(chan error, 1)
-		go func() {
-			added <- migrator.exec(ctx, "ALTER TABLE c ADD FOREIGN KEY (a) REFERENCES p ON DELETE CASCADE ON UPDATE SET NULL")
-		}()
-		awaitBlocked(t, ctx, watch, migrator)
-		go func() { written <- writer.exec(ctx, write+" WHERE pg_advisory_xact_lock(1) IS NOT NULL") }()
-		awaitBlocked(t, ctx, watch, writer)
-		holder.must(ctx, "COMMIT")
-		require.Equal(t, "23503", code(<-added))
-		watch.must(ctx, "SELECT pg_advisory_unlock(1)")
-		require.NoError(t, <-written, write)
-		watch.await("SELECT sum(a) FROM c", "[3]")
+	ctx, n := t.Context(), startNode(t, inMemory())
+	watch, holder, migrator, writer := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	for _, write := range []string{"DELETE FROM p WHERE a = 1", "UPDATE p SET a = 3 WHERE a = 1"} {
+		for _, action := range []string{"CASCADE", "SET NULL", "SET DEFAULT"} {
+			clause := "ON " + strings.Fields(write)[0] + " " + action
+			watch.must(ctx, "CREATE TABLE p (a int PRIMARY KEY); CREATE TABLE c (a int); INSERT INTO p VALUES (1), (4); INSERT INTO c VALUES (1), (4)")
+			watch.must(ctx, "SELECT pg_advisory_lock(1)")
+			holder.must(ctx, "BEGIN; INSERT INTO c VALUES (2)")
+			added, written := make(chan error, 1), make(chan error, 1)
+			go func() { added <- migrator.exec(ctx, "ALTER TABLE c ADD FOREIGN KEY (a) REFERENCES p "+clause) }()
+			awaitBlocked(t, ctx, watch, migrator)
+			writer.must(ctx, write)
+
+			// This write is planned before the validation, and continues later.
+			go func() { written <- writer.exec(ctx, "DELETE FROM p WHERE pg_advisory_xact_lock(1) IS NOT NULL") }()
+			awaitBlocked(t, ctx, watch, writer)
+			holder.must(ctx, "COMMIT")
+			watch.must(ctx, "SELECT pg_advisory_unlock(1)")
+			require.NoError(t, <-written, clause)
+			require.Equal(t, "23503", code(<-added), clause)
+			require.Equal(t, "[7]", watch.line("SELECT sum(a) FROM c"), clause)
+			watch.must(ctx, "DROP TABLE c, p")
+		}
 	}
 }

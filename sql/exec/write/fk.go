@@ -349,7 +349,7 @@ func (q *constraintQueue) act(a fkAction) error {
 		return q.refuse(a, child.Table, fk, values, false)
 	}
 	w, err := q.writerFor(a, a.in.Table, false)
-	if w == nil || err != nil {
+	if err != nil {
 		return err
 	}
 	child, fk = w.plan, w.t.ForeignKeyByOID(fk.OID)
@@ -392,17 +392,12 @@ func (q *constraintQueue) hasNewPartitions(planned *catalog.Table) bool {
 	})
 }
 
-// writerFor registers a table that an action changes, and returns its writer. routed is as in Host.UseLate. Without routed, the
-// writer can be nil: a failed validation removes a new foreign key, and does not wait for the writers of the referenced table.
+// writerFor registers a table that an action changes, and returns its writer. routed is as in Host.UseLate.
 func (q *constraintQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*writer, error) {
 	parent := a.w.Table
 	for {
-		latest := cmp.Or(q.replanned[parent.ID], a.w)
-		planned := latest.Related[id]
+		planned := cmp.Or(q.replanned[parent.ID], a.w).Related[id]
 		if planned == nil {
-			if !routed && !slices.ContainsFunc(latest.Table.Inbound, func(in catalog.InboundKey) bool { return in.Table == id }) {
-				return nil, nil
-			}
 			return nil, unreadableChild(parent, a.in)
 		}
 		w := q.r.writer(planned)
