@@ -234,3 +234,14 @@ func TestRootCannotBeLockedOut(t *testing.T) {
 	boss.must(ctx, "alter role root login connection limit 0 valid until '2000-01-01'")
 	require.Equal(t, "[root]", connectTo(t, ctx, n).line("select current_user"))
 }
+
+func TestRoleSettingsOfDroppedDatabase(t *testing.T) {
+	ctx := t.Context()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	const settings = "select count(*) from pg_db_role_setting where setrole <> 0"
+	c.must(ctx, "create database shop")
+	c.must(ctx, "alter role root in database shop set work_mem = '9MB'")
+	require.Equal(t, "[1]", c.line(settings))
+	c.must(ctx, "drop database shop")
+	require.Equal(t, "[0]", c.line(settings))
+}

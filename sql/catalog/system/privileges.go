@@ -48,7 +48,9 @@ func pgDBRoleSetting(r *reader) {
 	each(r, func(d *catalog.Role) {
 		emit(0, d.ID, d.Settings)
 		for _, s := range d.DatabaseSettings {
-			emit(s.Database, d.ID, s.Settings)
+			if r.cat.ByID(s.Database) != nil { // DROP DATABASE does not change the roles
+				emit(s.Database, d.ID, s.Settings)
+			}
 		}
 	})
 }
