@@ -159,7 +159,7 @@ func TestPgoutput(t *testing.T) {
 		{"INSERT INTO other VALUES (1)", ""},
 		{"UPDATE plain SET m = NULL", "update plain N(1,1,)"},
 		{"UPDATE plain SET k = 2", "update plain K(1,,) N(2,1,)"},
-		{"ALTER TABLE plain REPLICA IDENTITY FULL, DROP m", ""},
+		{"ALTER TABLE plain REPLICA IDENTITY FULL, DROP m, DROP g", ""},
 		{"UPDATE plain SET u = 2", "relation plain f k* u*; update plain O(2,1) N(2,2)"},
 		{"DELETE FROM plain", "delete plain O(2,2)"},
 		{"INSERT INTO some_rows VALUES (1, 1, 'x'), (2, 2, 'x')", "relation some_rows i k u*; insert some_rows N(1,1)"},

@@ -92,9 +92,12 @@ func (p Published) fault(t *Table) IdentityFault {
 				return faultColumns
 			}
 		}
-	}
-	if t.ReplicaIdentity == IdentityFull && t.HasVirtual() {
-		return faultGenerated
+	} else {
+		for _, c := range t.Live {
+			if !p.Has(c) && t.InIdentity(c.Num) {
+				return faultGenerated
+			}
+		}
 	}
 	if t.ReplicaIdentity != IdentityFull && t.IdentityKey() == nil {
 		return faultNoIdentity

@@ -48,6 +48,22 @@ select pubname, pubgencols, attnames from pg_publication natural join pg_publica
 alter publication plain set (publish_generated_columns = 'STORED');
 alter publication all_stored set (publish = 'insert');
 select pubname, pubgencols, attnames from pg_publication natural join pg_publication_tables order by 1;
+-- A generated column in the replica identity must be published.
+create table identified (k int primary key, g int not null unique generated always as (k * 2) stored);
+insert into identified values (1);
+create publication of_identified for table identified;
+update identified set k = 2;
+alter table identified replica identity full;
+update identified set k = 3;
+alter table identified replica identity using index identified_g_key;
+delete from identified;
+alter publication of_identified set table identified (g);
+update identified set k = 4;
+alter publication of_identified set table identified;
+alter publication of_identified set (publish_generated_columns = stored);
+update identified set k = 5;
+alter table identified replica identity full;
+delete from identified;
 -- SET STATISTICS DEFAULT.
 alter table b alter x set statistics 7;
 alter table b alter x set statistics default;
