@@ -231,6 +231,7 @@ func TestRootCannotBeLockedOut(t *testing.T) {
 		t.Run(change, func(t *testing.T) { require.Equal(t, "0A000", code(boss.exec(ctx, "alter role root "+change))) })
 	}
 	require.Equal(t, "2BP01", code(boss.exec(ctx, "drop role root")))
+	require.Equal(t, "22023", code(boss.exec(ctx, "alter database defaultdb allow_connections false")))
 	boss.must(ctx, "alter role root login connection limit 0 valid until '2000-01-01'")
 	require.Equal(t, "[root]", connectTo(t, ctx, n).line("select current_user"))
 }

@@ -131,6 +131,9 @@ func AlterDatabase(x *change.Txn, stmt *ast.AlterDatabase) error {
 		} else if !known {
 			return change.UnsupportedAt(o.Pos, "ALTER DATABASE with option %q", o.Name)
 		}
+		if o.Name == "allow_connections" && db.NoConnections && db.ID == x.Catalog.Path.Database {
+			return sqlstate.New(sqlstate.InvalidParameterValue, "cannot disallow connections for current database")
+		}
 	}
 	return x.Catalog.Put(x.Ctx, db)
 }
