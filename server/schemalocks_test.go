@@ -394,3 +394,26 @@ func TestActionOfFailedForeignKey(t *testing.T) {
 		}
 	}
 }
+
+// TestUnfinishedIndexSkipsNoRow inserts duplicates while a unique index is being built. The build then fails.
+func TestUnfinishedIndexSkipsNoRow(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	watch, first, second, migrator := connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n), connectTo(t, ctx, n)
+	const ready = "SELECT indisready FROM pg_index WHERE indrelid = 't'::regclass AND NOT indisprimary"
+	for _, build := range []string{"CREATE UNIQUE INDEX ON t (u)", "ALTER TABLE t ADD UNIQUE (u)"} {
+		watch.must(ctx, "CREATE TABLE t (k int PRIMARY KEY, u int)")
+		first.must(ctx, "BEGIN; INSERT INTO t VALUES (1, 0)")
+		built := make(chan error, 1)
+		go func() { built <- migrator.exec(ctx, build) }()
+		watch.await(ready, "[f]")
+		second.must(ctx, "BEGIN; INSERT INTO t VALUES (2, 0)") // stops the build in its next state, in which writers add entries
+		first.must(ctx, "COMMIT")
+		watch.await(ready, "[t]")
+
+		watch.must(ctx, "INSERT INTO t VALUES (3, 3), (3, 3) ON CONFLICT DO NOTHING")
+		require.Equal(t, "23505", code(watch.exec(ctx, "INSERT INTO t VALUES (4, 3) ON CONFLICT DO NOTHING")), build)
+		second.must(ctx, "COMMIT")
+		require.Equal(t, "23505", code(<-built), build)
+		watch.must(ctx, "DROP TABLE t")
+	}
+}

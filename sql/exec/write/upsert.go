@@ -332,9 +332,11 @@ func (to upsertTarget) excluded(row types.Row) (bool, error) {
 	return false, nil
 }
 
+// isArbiter reports whether ON CONFLICT applies to a conflict in x. An unfinished index is no arbiter: if its build failed, the
+// skipped rows would be lost without an error.
 func (to upsertTarget) isArbiter(x *catalog.Index) bool {
 	arbiters := to.clause.Arbiters
-	return arbiters == nil || slices.ContainsFunc(arbiters, func(a *catalog.Index) bool { return a.ID == x.ID })
+	return arbiters == nil && x.State.Readable() || slices.ContainsFunc(arbiters, func(a *catalog.Index) bool { return a.ID == x.ID })
 }
 
 func (o *upserter) touch(to upsertTarget, row types.Row) {
