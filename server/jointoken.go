@@ -38,20 +38,20 @@ import (
 // secret.
 //
 // Then the new node sends the secret and a request with its own public key. It receives the signed certificate and the contents
-// of ca.crt. This file has two authorities while the authority is being replaced.
+// of ca.crl and ca.crt. The latter has two authorities while the authority is being replaced.
 //
 //	new node                                   node with ca.key
 //	ClientHello, ALPN joinProtocol        ->
 //	                                      <-   node.crt, ca.crt
 //	joinCertRequest{secret, csr}          ->
-//	                                      <-   joinCertReply{ca, certificate} or {error}
+//	                                      <-   joinCertReply{ca, revocations, certificate} or {error}
 
 const (
 	joinProtocol    = "spanlite-join"
 	joinTokenPrefix = "sj1"
 	joinTokenLife   = time.Hour
 	joinSecretBytes = 16
-	// joinBytesMax is the maximum size of a request and of a reply, in bytes.
+	// joinBytesMax is the maximum size of a request, in bytes. A reply comes from an authenticated node.
 	joinBytesMax = 64 << 10
 	// nodeCertLife is the lifetime of a node's certificate.
 	nodeCertLife = 365 * 24 * time.Hour
@@ -64,7 +64,9 @@ type joinCertRequest struct {
 
 type joinCertReply struct {
 	// CA has the certificates of the authorities, one after the other.
-	CA          []byte `json:"ca,omitempty"`
+	CA []byte `json:"ca,omitempty"`
+	// Revocations has the contents of RevocationsFile, or is nil if there is no such file.
+	Revocations []byte `json:"revocations,omitempty"`
 	Certificate []byte `json:"certificate,omitempty"`
 	Error       string `json:"error,omitempty"`
 }
@@ -141,6 +143,10 @@ func (j *joinTokens) sign(req joinCertRequest) (*joinCertReply, error) {
 	cert.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	cert.DNSNames, cert.IPAddresses = csr.DNSNames, csr.IPAddresses
 	reply := &joinCertReply{}
+	reply.Revocations, err = os.ReadFile(filepath.Join(filepath.Dir(j.caKeyFile), RevocationsFile))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, err
+	}
 	if reply.Certificate, err = x509.CreateCertificate(rand.Reader, cert, ca, csr.PublicKey, caKey); err != nil {
 		return nil, err
 	}
@@ -228,8 +234,8 @@ func (n *Node) JoinToken() string {
 	return n.net.joinTokens.new()
 }
 
-// FetchCertificate gets a certificate for a new node with the given names and addresses, and writes ca.crt, node.crt and
-// node.key. It tries the join addresses one after the other.
+// FetchCertificate gets a certificate for a new node with the given names and addresses, and writes ca.crt, node.crt,
+// node.key, and ca.crl if there is one. It tries the join addresses one after the other.
 func FetchCertificate(ctx context.Context, token string, join, hosts []string, certsDir string) error {
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(token, joinTokenPrefix))
 	if err != nil || !strings.HasPrefix(token, joinTokenPrefix) || len(b) != joinSecretBytes+sha256.Size {
@@ -299,7 +305,7 @@ func fetchCertificate(ctx context.Context, addr string, pin []byte, req joinCert
 		return nil, err
 	}
 	var reply joinCertReply
-	if err := json.NewDecoder(io.LimitReader(conn, joinBytesMax)).Decode(&reply); err != nil {
+	if err := json.NewDecoder(conn).Decode(&reply); err != nil {
 		return nil, err
 	}
 	if reply.Error != "" {
@@ -324,6 +330,11 @@ func writeNodeCertificate(dir string, reply *joinCertReply, key *ecdsa.PrivateKe
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
+	}
+	if reply.Revocations != nil {
+		if err := os.WriteFile(filepath.Join(dir, RevocationsFile), reply.Revocations, 0o644); err != nil {
+			return err
+		}
 	}
 	for _, f := range []struct {
 		name string

@@ -705,6 +705,14 @@ func spentCertificates(t *testing.T, v *victim) {
 		return err != nil
 	}, 10*time.Second, 50*time.Millisecond)
 	v.eve(t) // her own certificate is still valid
+
+	joined := t.TempDir()
+	require.NoError(t, server.FetchCertificate(v.ctx, v.node.JoinToken(), []string{v.node.ListenAddr()}, nil, joined))
+	want, err := os.ReadFile(filepath.Join(v.dir, server.RevocationsFile))
+	require.NoError(t, err)
+	got, err := os.ReadFile(filepath.Join(joined, server.RevocationsFile))
+	require.NoError(t, err, "a new node must know the revoked certificates")
+	require.Equal(t, want, got)
 }
 
 // deceivedDefiner tries to change which tables, functions and operators a SECURITY DEFINER function uses. This must fail if the
