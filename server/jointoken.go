@@ -51,7 +51,7 @@ const (
 	joinTokenPrefix = "sj1"
 	joinTokenLife   = time.Hour
 	joinSecretBytes = 16
-	// joinBytesMax is the maximum size of a request, in bytes. A reply comes from an authenticated node.
+	// joinBytesMax is the maximum size of a request, in bytes. Replies have no limit, because their sender is authenticated.
 	joinBytesMax = 64 << 10
 	// nodeCertLife is the lifetime of a node's certificate.
 	nodeCertLife = 365 * 24 * time.Hour
