@@ -78,7 +78,7 @@ const domainTables = `DO $$ DECLARE r record; BEGIN
 	FOR r IN SELECT * FROM value LOOP
 		EXECUTE format('CREATE DOMAIN d%1$s AS %2$s; CREATE TABLE t%1$s (id int PRIMARY KEY, gone d%1$s, v d%1$s, n int);
 			INSERT INTO t%1$s SELECT id, %3$I, %3$I, id FROM sample; ALTER TABLE t%1$s DROP gone, ADD added d%1$s DEFAULT %4$s',
-			r.oid, r.spelled, r.name, r.v[1]);
+			r.oid, r.spelled, r.name, replace(r.v[1], '::regrole', '::text::regrole')); -- a default cannot have a constant role
 	END LOOP;
 END $$`
 

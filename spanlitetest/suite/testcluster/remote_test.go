@@ -73,6 +73,7 @@ func TestTrafficOfJoins(t *testing.T) {
 				fill += fmt.Sprintf("INSERT INTO %c SELECT g, g %% 5 FROM generate_series(1, %d) g;", name, rows)
 			}
 			c, s := startAway(t, schema+fill, map[string]int{"c": 3, "d": 3, "p0": 1, "q0": 1, "p2": 3, "q2": 3})
+			time.Sleep(20 * time.Second) // the nodes load the new statistics, which must not count
 			traffic := func() (sum int64) {
 				for i := range 9 {
 					sum += c.Net.Sent(cluster.HostName(1+i/3), cluster.HostName(1+i%3))
