@@ -474,6 +474,10 @@ func (g *fakeGroup) propose(p *raftgroup.Proposal, members []raftgroup.Member) e
 	}
 	// Append and apply in one step. Otherwise, the host's pump could apply the entry without the proposal.
 	g.step.Lock()
+	if g.stopped {
+		g.step.Unlock()
+		return raftgroup.ErrStopped
+	}
 	g.l.mu.Lock()
 	g.l.entries = append(g.l.entries, raftgroup.Entry{Index: g.l.last() + 1, Term: g.l.term, Data: bytes.Clone(p.Data), Members: members})
 	if members != nil {
