@@ -25,6 +25,9 @@ func (e *explainer) array(vs []expr.Expr) string {
 	if e.opt.NoConstants {
 		return "?"
 	}
+	if len(vs) == 0 { // the bounds of a scan leave out NULLs
+		return "'{}'"
+	}
 	t := vs[0].Type()
 	at := types.ArrayOf(t.WithTypmod(-1))
 	if at == nil {
