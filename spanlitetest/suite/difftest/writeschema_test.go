@@ -12,6 +12,8 @@ type writeSchema struct {
 	// leaves are the tables that store the rows of t. The first has the ids below 4.
 	leaves      []string
 	partitioned bool
+	// referenced is set if child has a foreign key to t.
+	referenced bool
 }
 
 const (
@@ -100,7 +102,9 @@ func (s *writeSchema) addConstraints() {
 		s.add("create index on t %s", s.pick("(a, note)", "(length(note), b)", "(code) where note > 'm'"))
 	}
 	action := func() string { return s.pick("cascade", "cascade", "set null", "no action", "restrict") }
-	s.add("create table child (id int primary key, a int%s)", s.maybe(35, " references t (id) on update "+action()+" on delete "+action()))
+	reference := s.maybe(35, " references t (id) on update "+action()+" on delete "+action())
+	s.referenced = reference != ""
+	s.add("create table child (id int primary key, a int%s)", reference)
 	if s.chance(50) {
 		s.addTrigger(s.pick("before", "after")+" update or delete on child for each row", "old, new", "")
 	}
@@ -132,13 +136,18 @@ func (s *writeSchema) addRowTrigger() {
 	case !deletes:
 		when = s.pick(when, "new.b > 0")
 	}
+	skips := "coalesce(old.id, new.id) % 2 = 0"
+	if s.partitioned && s.referenced {
+		// PostgreSQL breaks the foreign key if a trigger skips the insert of a moved row. TestSkippedInsertOfMovedRow has this case.
+		skips += " and tg_op <> 'INSERT'"
+	}
 	body := s.maybe(60, s.pick(
 		"new.a = new.a + 1;",
 		"new.b = total() % 3;",
 		"new.note = left(new.note || new.a, 15 + 20 * new.b);",
 		"new.code = new.code + 20;",
 		"new.id = new.id + 10;",
-		"if coalesce(old.id, new.id) % 2 = 0 then return null; end if;",
+		"if "+skips+" then return null; end if;",
 		"if total() > 100 then raise 'over 100'; end if;",
 		"if pg_trigger_depth() = 1 then update t set a = a + 1 where id = "+s.pick("6", "6", "3")+"; end if;"))
 	s.addTrigger(fmt.Sprintf("%s %s on %s for each row%s", s.pick("before", "before", "after"), events, s.triggerTable(), s.maybe(25, " when ("+when+")")),
