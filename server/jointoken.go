@@ -142,15 +142,12 @@ func (j *joinTokens) sign(req joinCertRequest) (*joinCertReply, error) {
 	cert := CertificateTemplate(NodeCertName, j.now(), nodeCertLife)
 	cert.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	cert.DNSNames, cert.IPAddresses = csr.DNSNames, csr.IPAddresses
-	reply := &joinCertReply{}
-	reply.Revocations, err = os.ReadFile(filepath.Join(filepath.Dir(j.caKeyFile), RevocationsFile))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, err
-	}
+	certs := j.certs.get()
+	reply := &joinCertReply{Revocations: certs.revoked.text}
 	if reply.Certificate, err = x509.CreateCertificate(rand.Reader, cert, ca, csr.PublicKey, caKey); err != nil {
 		return nil, err
 	}
-	for _, ca := range j.certs.get().authorities {
+	for _, ca := range certs.authorities {
 		reply.CA = append(reply.CA, ca.Raw...)
 	}
 	return reply, nil
@@ -234,8 +231,8 @@ func (n *Node) JoinToken() string {
 	return n.net.joinTokens.new()
 }
 
-// FetchCertificate gets a certificate for a new node with the given names and addresses, and writes ca.crt, node.crt,
-// node.key, and ca.crl if there is one. It tries the join addresses one after the other.
+// FetchCertificate gets a certificate for a new node with the given names and addresses. It tries the join addresses in order.
+// It writes ca.crt, node.crt and node.key to certsDir, and also ca.crl if the cluster has revoked certificates.
 func FetchCertificate(ctx context.Context, token string, join, hosts []string, certsDir string) error {
 	b, err := base64.RawURLEncoding.DecodeString(strings.TrimPrefix(token, joinTokenPrefix))
 	if err != nil || !strings.HasPrefix(token, joinTokenPrefix) || len(b) != joinSecretBytes+sha256.Size {

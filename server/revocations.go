@@ -13,8 +13,13 @@ import (
 // the authority. It may be missing. 'spanlite cert revoke' writes it.
 const RevocationsFile = "ca.crl"
 
-// revocations has the issuer and the serial number of each revoked certificate.
-type revocations map[string]bool
+// revocations is a valid RevocationsFile. The zero value stands for a missing one.
+type revocations struct {
+	// text has the contents of the file.
+	text []byte
+	// serials has the issuer and the serial number of each revoked certificate.
+	serials map[string]bool
+}
 
 func revocationKey(issuer []byte, serial fmt.Stringer) string {
 	return string(issuer) + serial.String()
@@ -24,34 +29,34 @@ func revocationKey(issuer []byte, serial fmt.Stringer) string {
 func readRevocations(file string, authorities []*x509.Certificate) (revocations, error) {
 	b, err := os.ReadFile(file)
 	if errors.Is(err, os.ErrNotExist) {
-		return nil, nil
+		return revocations{}, nil
 	}
 	if err != nil {
-		return nil, err
+		return revocations{}, err
 	}
-	revoked, lists := revocations{}, 0
+	revoked, lists := revocations{text: b, serials: map[string]bool{}}, 0
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		list, err := x509.ParseRevocationList(block.Bytes)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", file, err)
+			return revocations{}, fmt.Errorf("%s: %w", file, err)
 		}
 		if !slices.ContainsFunc(authorities, func(ca *x509.Certificate) bool { return list.CheckSignatureFrom(ca) == nil }) {
-			return nil, fmt.Errorf("%s: a list is not signed by an authority of ca.crt", file)
+			return revocations{}, fmt.Errorf("%s: a list is not signed by an authority of ca.crt", file)
 		}
 		for _, entry := range list.RevokedCertificateEntries {
-			revoked[revocationKey(list.RawIssuer, entry.SerialNumber)] = true
+			revoked.serials[revocationKey(list.RawIssuer, entry.SerialNumber)] = true
 		}
 		lists++
 	}
 	if lists == 0 {
-		return nil, fmt.Errorf("%s holds no list", file)
+		return revocations{}, fmt.Errorf("%s holds no list", file)
 	}
 	return revoked, nil
 }
 
 // check returns an error if the certificate of the other side of a connection is revoked. The other side may have no certificate.
 func (r revocations) check(peer []*x509.Certificate) error {
-	if len(peer) > 0 && r[revocationKey(peer[0].RawIssuer, peer[0].SerialNumber)] {
+	if len(peer) > 0 && r.serials[revocationKey(peer[0].RawIssuer, peer[0].SerialNumber)] {
 		return fmt.Errorf("the certificate of %q is revoked", peer[0].Subject.CommonName)
 	}
 	return nil

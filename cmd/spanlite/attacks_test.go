@@ -706,13 +706,23 @@ func spentCertificates(t *testing.T, v *victim) {
 	}, 10*time.Second, 50*time.Millisecond)
 	v.eve(t) // her own certificate is still valid
 
+	// The node keeps the last valid list while the file is damaged, and a new node gets that list.
+	file := filepath.Join(v.dir, server.RevocationsFile)
+	want, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool { return bytes.Equal(want, fetchRevocations(t, v)) }, 10*time.Second, 50*time.Millisecond)
+	require.NoError(t, os.WriteFile(file, []byte("damaged"), 0o644))
+	require.Equal(t, string(want), string(fetchRevocations(t, v)))
+	require.NoError(t, os.WriteFile(file, want, 0o644))
+}
+
+// fetchRevocations returns the revocation list that a node gets if it joins with a token.
+func fetchRevocations(t *testing.T, v *victim) []byte {
 	joined := t.TempDir()
 	require.NoError(t, server.FetchCertificate(v.ctx, v.node.JoinToken(), []string{v.node.ListenAddr()}, nil, joined))
-	want, err := os.ReadFile(filepath.Join(v.dir, server.RevocationsFile))
-	require.NoError(t, err)
 	got, err := os.ReadFile(filepath.Join(joined, server.RevocationsFile))
 	require.NoError(t, err, "a new node must know the revoked certificates")
-	require.Equal(t, want, got)
+	return got
 }
 
 // deceivedDefiner tries to change which tables, functions and operators a SECURITY DEFINER function uses. This must fail if the
