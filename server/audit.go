@@ -47,7 +47,7 @@ func (t auditTrail) close() error {
 	return errors.Join(err, t.file.Close())
 }
 
-// auditAction logs a command of the CLI or the console that has changed the cluster. subject names what it has changed.
+// auditAction logs a command of the CLI or the console that changes the cluster or reveals a secret. subject names what it concerns.
 func auditAction(log *audit.Log, action string, subject any) {
 	log.Record("", "admin action", slog.String("action", action), slog.String("subject", fmt.Sprint(subject)))
 }

@@ -46,6 +46,7 @@ const (
 
 	callJoinToken    = "join.token"    // -> string
 	callSecretKeys   = "secret.keys"   // []secret.Key -> []secret.Key
+	callSecretExport = "secret.export" // -> []secret.Key
 	callSecretRotate = "secret.rotate" // -> string
 
 	callEncryption     = "cluster.encryption" // whether to rotate -> []NodeEncryption
@@ -128,6 +129,7 @@ func (nw *network) registerCalls() {
 		if nw.joinTokens == nil {
 			return "", errors.New("the node does not have the authority's key (ca.key in --certs-dir)")
 		}
+		auditAction(nw.proc.auditLog(), "node join-token", "cluster")
 		return nw.joinTokens.new(), nil
 	})
 	handle(nw.service, locks.CallHeld, func(_ context.Context, spans []keys.Span) ([]txn.HeldLock, error) {

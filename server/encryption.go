@@ -173,7 +173,7 @@ func (g *gateway) rotateSecrets(ctx context.Context) (file string, err error) {
 
 // ExportSecrets writes the keys for secrets to a folder, and returns their number.
 func (c *AdminClient) ExportSecrets(ctx context.Context, dir string) (int, error) {
-	all, err := adminCall[[]secret.Key](ctx, c, callSecretKeys, []secret.Key{})
+	all, err := adminCall[[]secret.Key](ctx, c, callSecretExport, none{})
 	if err == nil {
 		err = makeDir(diskFS, dir)
 	}

@@ -78,6 +78,10 @@ func (c *cluster) openSecrets() (*secret.Keyring, error) {
 		return nil, err
 	}
 	handle(c.net.service, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) { return ring.Merge(theirs) })
+	handle(c.net.service, callSecretExport, func(context.Context, none) ([]secret.Key, error) {
+		auditAction(p.auditLog(), "encryption export-secrets", "cluster")
+		return ring.Merge(nil)
+	})
 	p.spawn(func(ctx context.Context) {
 		for {
 			if _, err := ring.Share(ctx); err != nil {

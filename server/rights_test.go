@@ -179,6 +179,10 @@ func TestAuditLog(t *testing.T) {
 	_, err := pgconn.Connect(ctx, "postgresql://"+strings.Repeat("%01", 9000)+"@"+n.SQLAddr()+"/x?sslmode=disable")
 	require.Error(t, err)
 	require.NoError(t, c.c.Close(ctx))
+	admin := n.Admin()
+	defer admin.Close()
+	_, err = admin.ExportSecrets(ctx, t.TempDir())
+	require.NoError(t, err)
 	for range 2 { // the CLI repeats the call
 		_, err = n.admin.handleDrain(ctx, nodeRequest{})
 		require.NoError(t, err)
@@ -208,7 +212,8 @@ func TestAuditLog(t *testing.T) {
 		"statement:DROP TABLE a", "statement:DROP TABLE b", "rollback:[12 13 14 15]",
 		`statement:ALTER ROLE eve set app.url TO "s3://key:********"`, "commit:[16]",
 		"statement:CREATE TABLE e AS execute p; SELECT 's3://key:********' a", "commit:[17]",
-		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:", "admin action:n1",
+		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:",
+		"admin action:cluster", "admin action:n1",
 	}, got)
 }
 
