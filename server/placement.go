@@ -181,7 +181,7 @@ func (c *cluster) CheckPlacement(ctx context.Context, p, cluster change.Placemen
 }
 
 // placementView returns spanlite_placement. It has the effective policy of each table of the database, and says whether its ranges
-// conform. The row without a table is about the ranges with system data.
+// conform. The row without a table is about the ranges with system data. Temporary tables have no ranges, and so no row.
 func (g *gateway) placementView() *catalog.Virtual {
 	v := view(placementViewID, "spanlite_placement",
 		column("table_id", types.Oid), column("table_name", types.Text), column("replicas", types.Int8), column("constraints", types.Text),
@@ -206,7 +206,7 @@ func (g *gateway) placementView() *catalog.Virtual {
 		}
 		for d := range env.Catalog.All {
 			t, ok := d.(*catalog.Table)
-			if !ok || t.Database != env.Catalog.Path.Database {
+			if !ok || t.Database != env.Catalog.Path.Database || env.Catalog.IsTemporary(t.Schema) {
 				continue
 			}
 			ranges, violation := r.checkTable(env.Catalog, ps, t)

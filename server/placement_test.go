@@ -22,6 +22,8 @@ func TestRestoredPolicies(t *testing.T) {
 	defer admin.Close()
 	a.must(ctx, "ALTER DATABASE defaultdb SET spanlite.lease_preferences = 'region=eu'")
 	a.must(ctx, "CREATE TABLE t (id int) WITH (constraints = 'region=eu')")
+	a.must(ctx, "CREATE TEMPORARY TABLE local (id int)")
+	require.Equal(t, "[t]", a.line("SELECT string_agg(table_name, ' ') FROM spanlite_placement"))
 	dir := filepath.Join(t.TempDir(), "backup")
 	_, err := admin.Backup(ctx, fullBackup(dir), nil)
 	require.NoError(t, err)
