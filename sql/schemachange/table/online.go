@@ -109,8 +109,7 @@ func runsOnline(t *catalog.Table, act *ast.AlterAction) bool {
 			return k.UsingIndex == "" && !k.Period && !k.Deferral.Deferrable && !k.Deferral.Deferred
 		case ast.ConstraintForeignKey:
 			// An online key acts before its validation. If that fails, nothing can restore the rows that the actions have changed.
-			changesRows := k.References.OnUpdate.Changes() || k.References.OnDelete.Changes()
-			return !k.NotValid && !k.NotEnforced && !changesRows
+			return !k.NotValid && !k.NotEnforced && !tabledef.ChangesRows(k.References)
 		case ast.ConstraintCheck:
 			// If a constraint with this name exists, the new one is merged with it or refused. Neither needs a validation.
 			merges := t.CheckByName(k.Name) != nil

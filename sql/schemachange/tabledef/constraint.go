@@ -185,6 +185,11 @@ func DuplicateConstraint(t *catalog.Table, name string) error {
 var fkActions = map[ast.RefAction]catalog.FKAction{ast.NoAction: catalog.FKNoAction, ast.Restrict: catalog.FKRestrict,
 	ast.Cascade: catalog.FKCascade, ast.SetNull: catalog.FKSetNull, ast.SetDefault: catalog.FKSetDefault}
 
+// ChangesRows reports whether an action of a foreign key updates or deletes the referencing rows.
+func ChangesRows(r *ast.References) bool {
+	return fkActions[r.OnUpdate].Changes() || fkActions[r.OnDelete].Changes()
+}
+
 // AddForeignKey adds a FOREIGN KEY constraint to t and the corresponding inbound key to the referenced table, which may be t
 // itself.
 func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*catalog.ForeignKey, error) {

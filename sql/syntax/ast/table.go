@@ -170,9 +170,6 @@ const (
 	SetDefault
 )
 
-// Changes reports whether the action updates or deletes the referencing rows.
-func (a RefAction) Changes() bool { return a != NoAction && a != Restrict }
-
 // MatchKind is the MATCH clause of a foreign key.
 type MatchKind uint8
 
