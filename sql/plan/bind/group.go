@@ -2,6 +2,7 @@ package bind
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -18,7 +19,11 @@ type grouping struct {
 	keys  []plan.Item
 	byKey map[string]int // position in keys by expr.Key
 	sets  [][]int        // nil means one set with all keys
-	agg   *plan.Aggregate
+	// outputs has the expr.Key of each output column, and byOutput the position in keys of those that are keys. Only a query with
+	// grouping sets has them.
+	outputs  []string
+	byOutput map[int]int
+	agg      *plan.Aggregate
 	// plain are the keys that are plain columns.
 	plain plan.ColSet
 	made  plan.ColSet // columns that the Aggregate node produces
@@ -41,15 +46,18 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 		return nil, nil
 	}
 	g := &grouping{b: b, byKey: make(map[string]int)}
+	single := !slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
+	if !single {
+		g.byOutput = map[int]int{}
+		for _, t := range targets {
+			g.outputs = append(g.outputs, expr.Key(t.x))
+		}
+	}
 	sets := [][]int{{}}
-	single := true
 	for _, e := range core.GroupBy {
 		alt, err := g.expand(e, targets)
 		if err != nil {
 			return nil, err
-		}
-		if _, ok := e.(*ast.GroupingSet); ok {
-			single = false
 		}
 		if err := checkSetCount(len(sets)*len(alt), e); err != nil {
 			return nil, err
@@ -178,14 +186,13 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return out, nil
 	}
 	b := g.b
-	var x expr.Expr
+	output := -1
+	var err error
 	switch e := e.(type) {
 	case *ast.Number:
-		i, err := position(e, len(targets), "GROUP BY")
-		if err != nil {
+		if output, err = position(e, len(targets), "GROUP BY"); err != nil {
 			return nil, err
 		}
-		x = targets[i].x
 	case *ast.String, *ast.Bool, *ast.Null, *ast.BitString:
 		return nil, errorf(sqlstate.SyntaxError, e.Position(), "non-integer constant in GROUP BY")
 	case *ast.ColumnRef:
@@ -195,13 +202,13 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 			return n > 0 && it.colsVisible
 		}
 		if len(e.Parts) == 1 && !slices.ContainsFunc(b.level.items, isInput) {
-			if i := slices.IndexFunc(targets, func(t target) bool { return t.name == e.Parts[0] }); i >= 0 {
-				x = targets[i].x
-			}
+			output = slices.IndexFunc(targets, func(t target) bool { return t.name == e.Parts[0] })
 		}
 	}
-	if x == nil {
-		var err error
+	var x expr.Expr
+	if output >= 0 {
+		x = targets[output].x
+	} else {
 		if x, err = b.exprIn(inGroupBy, e); err != nil {
 			return nil, err
 		}
@@ -232,13 +239,13 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 	if !x.Type().Equatable() {
 		return nil, errorf(sqlstate.UndefinedFunction, e.Position(), "could not identify an equality operator for type %s", x.Type().Plain())
 	}
-	fields := []expr.Expr{x}
-	if row, ok := x.(*expr.RowExpr); ok {
-		fields = row.Fields
-	}
 	var keys []int
-	for _, f := range fields {
-		keys = append(keys, g.key(f))
+	if row, ok := x.(*expr.RowExpr); ok {
+		for _, f := range row.Fields {
+			keys = append(keys, g.key(f))
+		}
+	} else {
+		keys = append(keys, g.outputKey(x, output))
 	}
 	if err := checkTargetCount(len(g.keys)); err != nil {
 		return nil, err
@@ -283,6 +290,30 @@ func (g *grouping) key(x expr.Expr) int {
 	g.byKey[k] = len(g.keys)
 	g.keys = append(g.keys, plan.Item{ID: id, Expr: x})
 	return len(g.keys) - 1
+}
+
+// outputKey is like key for an item of GROUP BY. output is the output column that the item names, or -1. Without a name, the item
+// stands for the first output column with its expression.
+//
+// As in PostgreSQL, two output columns with the same expression are two keys, so a grouping set can omit one of them. All other uses
+// of the expression refer to the earlier key.
+func (g *grouping) outputKey(x expr.Expr, output int) int {
+	if output < 0 && g.byOutput != nil {
+		output = slices.Index(g.outputs, expr.Key(x))
+	}
+	if output < 0 || g.byOutput == nil {
+		return g.key(x)
+	}
+	if i, ok := g.byOutput[output]; ok {
+		return i
+	}
+	i := g.key(x)
+	if slices.Contains(slices.Collect(maps.Values(g.byOutput)), i) {
+		i = len(g.keys)
+		g.keys = append(g.keys, plan.Item{ID: g.b.columnFor("?column?", x), Expr: x})
+	}
+	g.byOutput[output] = i
+	return i
 }
 
 // apply adds the Aggregate node above node, and rewrites the expressions that are evaluated above it.
@@ -338,7 +369,11 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 		return r
 	}
 	for i := range targets {
-		targets[i].x = rewrite(targets[i].x)
+		if key, ok := g.byOutput[i]; ok {
+			targets[i].x = b.md.Ref(g.keys[key].ID)
+		} else {
+			targets[i].x = rewrite(targets[i].x)
+		}
 	}
 	having = rewrite(having)
 	for i := range order {

@@ -164,3 +164,12 @@ select x from lockrow union select x from lockrow order by 1;
 select a, rank(a) within group (order by b) from (values (1, 1, 1), (3, 2, 2)) v(a, b, c) group by a, rollup (c) order by 1, 2;
 -- @differs the argument would have to be NULL in the total
 select a, rank(a) within group (order by b) from (values (1, 1), (3, 2)) v(a, b) group by rollup (a) order by 1;
+
+-- Two output columns with the same expression are two keys of grouping sets. PostgreSQL sorts by only one of them.
+select x as a, x as b from (values (1), (2)) v(x) group by a, rollup (b);
+select x + 1 as a, x + 1 as b, count(*) from (values (1), (2)) v(x) group by grouping sets (a, b);
+select x as a, x as b from (values (1), (2)) v(x) group by rollup (b), x;
+select x as a, x as b from (values (1), (2)) v(x) group by rollup (b);
+select x as a, x as b, grouping(x) from (values (1), (2)) v(x) group by distinct cube (1, 2, 2);
+select * from (select x as a, x as b from (values (1), (2)) v(x) group by cube (a, b)) s where a = 1 and b is null;
+select x collate "en-x-icu" as a, x collate "en-x-icu" as b from (values ('a'), ('B')) v(x) group by rollup (a, b);
