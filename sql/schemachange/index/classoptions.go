@@ -67,19 +67,37 @@ func Nondeterministic(x *change.Txn, t *types.T) *catalog.Collation {
 
 // ComparedType is like catalog.IndexColumn.ValueType, but an expression also has the collation that it derives from its inputs.
 func ComparedType(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (*types.T, error) {
-	vt := k.ValueType(t)
-	if k.Num != 0 || k.Collation != 0 || vt.CollationOf() == 0 {
-		return vt, nil
+	vt, _, err := deriveCollation(x, t, k)
+	return vt, err
+}
+
+// LacksCollation reports whether the collations in the expression of a key conflict, and no COLLATE clause decides between them.
+func LacksCollation(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn, clause ast.ObjectName) (bool, error) {
+	if !clause.IsZero() {
+		return false, nil
+	}
+	_, conflict, err := deriveCollation(x, t, k)
+	return conflict, err
+}
+
+// deriveCollation returns the type of a key with the collation of its expression. In a conflict, the type keeps its own collation.
+func deriveCollation(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (vt *types.T, conflict bool, err error) {
+	if vt = k.ValueType(t); k.Num != 0 || k.Collation != 0 || vt.CollationOf() == 0 {
+		return vt, false, nil
 	}
 	e, err := x.StoredTree(t, k.Expr)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	l, err := bind.Statement(x.Ctx, x.PlanContext(change.ColumnsOnly(t)), change.SelectOver(t, e))
-	if err != nil || l.Result[0].Collation == 0 {
-		return vt, err
+	if err != nil {
+		return nil, false, err
 	}
-	return vt.WithCollation(types.OID(l.Result[0].Collation)), nil
+	result := l.Result[0]
+	if result.Collation != 0 {
+		vt = vt.WithCollation(types.OID(result.Collation))
+	}
+	return vt, result.NoCollation, nil
 }
 
 // Weights makes an index compare the weights of a column's texts if their collation is nondeterministic.

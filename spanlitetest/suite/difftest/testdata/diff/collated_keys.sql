@@ -129,3 +129,12 @@ select returned('a' collate directory), atomic_body('a' collate directory), exec
 create sequence letters;
 select nullif(chr(64 + nextval('letters')::int) collate any_case, 'b') from generate_series(1, 3);
 select nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(nullif(s collate any_case, 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b'), 'b') from (values ('A'), ('B')) v (s);
+
+-- The collations in the expression of a key must not conflict.
+create table two_collations (a text collate "C", b text collate "POSIX");
+create index on two_collations ((a || b));
+create index on two_collations ((array[a || b]));
+alter table two_collations add exclude ((a || b) with =);
+create index on two_collations ((a || b) collate "C", ((b || a) collate "C"), (a || b) collate "default", length(a || b));
+create table two_collations_split (a text collate "C", b text collate "POSIX") partition by range ((a || b));
+create table two_collations_split (a text collate "C", b text collate "POSIX") partition by range (((a || b) collate "C"));
