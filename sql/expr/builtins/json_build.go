@@ -1,6 +1,8 @@
 package builtins
 
 import (
+	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
@@ -93,8 +95,8 @@ func isoText(ec *ctx, t *types.T, d datum) string {
 			break
 		}
 	}
-	if t.OID == types.OIDTimestampTZ && len(b) > 3 && (b[len(b)-3] == '+' || b[len(b)-3] == '-') {
-		b = append(b, ":00"...)
+	if end := len(bytes.TrimSuffix(b, []byte(" BC"))); t.OID == types.OIDTimestampTZ && end > 3 && (b[end-3] == '+' || b[end-3] == '-') {
+		b = slices.Insert(b, end, []byte(":00")...)
 	}
 	return string(b)
 }

@@ -2,8 +2,10 @@ package builtins
 
 import (
 	"cmp"
+	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -22,7 +24,7 @@ type pathTime struct {
 }
 
 // isoTime matches the formats that datetime() accepts without a template.
-var isoTime = regexp.MustCompile(`^(?:(\d{4})-(\d\d?)-(\d\d?))?(?:(^|[ T])(\d\d?):(\d\d?):(\d\d?)(\.\d{1,6})?( ?[+-]\d\d?(?::?\d\d)?|[A-Za-z]{1,5})?)?$`)
+var isoTime = regexp.MustCompile(`^(?:(-?\d{1,6})-(\d\d?)-(\d\d?))?(?:(^|[ T])(\d\d?):(\d\d?):(\d\d?)(\.\d{1,6})?( ?[+-]\d\d?(?::?\d\d)?|[A-Za-z]{1,5})?)?$`)
 
 func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 	if n.HasTemplate {
@@ -32,17 +34,28 @@ func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 	if m == nil || s == "" || m[1] != "" && m[5] != "" && m[4] == "" || slices.Contains([]string{"am", "pm", "ad", "bc", "t", "at", "on"}, strings.ToLower(m[9])) {
 		return nil, errTimeFormat(n, s)
 	}
-	t, spaced := timeType(m[1] != "", m[5] != "", m[9] != ""), s
-	if m[4] == "T" {
-		spaced = strings.Replace(s, "T", " ", 1)
+	t, zone := timeType(m[1] != "", m[5] != "", m[9] != ""), m[9]
+	local, era := s[:len(s)-len(zone)], ""
+	if m[1] != "" {
+		// The input of timestamps would take a short year for a month or a day.
+		year, _ := strconv.Atoi(m[1]) // digits
+		if year <= 0 {
+			year, era = max(-year, 1), " BC"
+		}
+		local = fmt.Sprintf("%04d", year) + strings.Replace(local[len(m[1]):], "T", " ", 1)
 	}
-	d, err := types.ParseText(t, spaced, r.ec.Settings)
+	if t == date { // pathTime cannot hold the dates after the last timestamp
+		if _, err := types.ParseText(timestamp, local+era, r.ec.Settings); err != nil {
+			return nil, errTimeFormat(n, s)
+		}
+	}
+	d, err := types.ParseText(t, local+zone+era, r.ec.Settings)
 	if err != nil {
 		return nil, errTimeFormat(n, s)
 	}
 	out := pathTimeOf(t, d)
 	if t == timestamptz {
-		withoutZone, err := types.ParseText(timestamp, s[:len(s)-len(m[9])], r.ec.Settings)
+		withoutZone, err := types.ParseText(timestamp, local+era, r.ec.Settings)
 		if err != nil {
 			return nil, softError{err}
 		}
