@@ -3,8 +3,10 @@ package host
 import (
 	"net/netip"
 	"slices"
+	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -36,7 +38,8 @@ var SetFunctions = map[string]setBody{
 	"pg_extension_update_paths(name) returns setof (source text, target text, path text)": updatePaths,
 
 	"pg_timezone_names() returns setof (name text, abbrev text, utc_offset interval, is_dst bool)": systemView("pg_timezone_names"),
-	"pg_timezone_abbrevs_abbrevs() returns setof (abbrev text, utc_offset interval, is_dst bool)":  systemView("pg_timezone_abbrevs"),
+	"pg_timezone_abbrevs_abbrevs() returns setof (abbrev text, utc_offset interval, is_dst bool)":  defaultAbbrevs,
+	"pg_timezone_abbrevs_zone() returns setof (abbrev text, utc_offset interval, is_dst bool)":     localAbbrevs,
 	"pg_show_all_settings() returns setof (name text, setting text, unit text, category text, short_desc text, " +
 		"extra_desc text, context text, vartype text, source text, min_val text, max_val text, enumvals _text, " +
 		"boot_val text, reset_val text, sourcefile text, sourceline int4, pending_restart bool)": systemView("pg_settings"),
@@ -53,6 +56,14 @@ func systemView(name string) setBody {
 		})
 		return rows, err
 	}
+}
+
+func defaultAbbrevs(*Session, *expr.EvalContext, []types.Datum) ([]types.Row, error) {
+	return system.AbbrevRows(types.ZoneAbbrevs()), nil
+}
+
+func localAbbrevs(_ *Session, ec *expr.EvalContext, _ []types.Datum) ([]types.Row, error) {
+	return system.AbbrevRows(types.LocalAbbrevs(ec.Location, time.Now())), nil
 }
 
 // Functions has the functions that use the session's state or ask other nodes, by their signatures (see expr.SystemFunc).

@@ -2,6 +2,7 @@ package types
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"strings"
 	"time"
@@ -128,26 +129,34 @@ func CutZoneAbbrev(s string, settings *Settings) (loc *time.Location, rest strin
 	return nil, s
 }
 
+// zoneChanges returns the start of each period of a time zone. The first period begins in 1800.
+func zoneChanges(loc *time.Location) iter.Seq[time.Time] {
+	const lastYear = 2037 // the rules for later years repeat
+	return func(yield func(time.Time) bool) {
+		for t := time.Date(1800, 1, 1, 0, 0, 0, 0, time.UTC).In(loc); t.Year() <= lastYear && yield(t); {
+			_, end := t.ZoneBounds()
+			if end.IsZero() {
+				return
+			}
+			if !end.After(t) { // ZoneBounds ends a leap year one day early if the zone follows a rule
+				end = t.Add(24 * time.Hour)
+			}
+			t = end
+		}
+	}
+}
+
 // historyOf returns a location that always has the offset which an abbreviation last had in a time zone. Before its first use, the
 // first offset applies. The location is nil if the abbreviation is unknown there.
 func historyOf(abbrev string, loc *time.Location) (*time.Location, bool) {
 	var periods []zonePeriod
-	const lastYear = 2037 // the rules for later years repeat
-	for t := time.Date(1800, 1, 1, 0, 0, 0, 0, time.UTC).In(loc); t.Year() <= lastYear; {
+	for t := range zoneChanges(loc) {
 		if name, east := t.Zone(); name == abbrev {
 			if len(periods) == 0 {
 				periods = append(periods, zonePeriod{start: math.MinInt64, name: name, offset: east})
 			}
 			periods = append(periods, zonePeriod{start: t.Unix(), name: name, offset: east})
 		}
-		_, end := t.ZoneBounds()
-		if end.IsZero() {
-			break
-		}
-		if !end.After(t) { // ZoneBounds ends a leap year one day early if the zone follows a rule
-			end = t.Add(24 * time.Hour)
-		}
-		t = end
 	}
 	if len(periods) == 0 {
 		return nil, true
@@ -163,7 +172,20 @@ type ZoneAbbrev struct {
 	Summer bool
 }
 
-// ZoneAbbrevs returns the abbreviations that are accepted in times, in lower case.
+// LocalAbbrevs returns the abbreviations that a time zone has used, in lower case and with their latest meanings up to now.
+func LocalAbbrevs(loc *time.Location, now time.Time) map[string]ZoneAbbrev {
+	out := map[string]ZoneAbbrev{}
+	for t := range zoneChanges(loc) {
+		name, east := t.Zone()
+		name = strings.ToLower(name)
+		if _, used := out[name]; isZoneWord(name) && !(used && t.After(now)) {
+			out[name] = ZoneAbbrev{East: east, Summer: t.IsDST()}
+		}
+	}
+	return out
+}
+
+// ZoneAbbrevs returns the default meanings of the abbreviations that are accepted in times, in lower case.
 func ZoneAbbrevs() map[string]ZoneAbbrev {
 	out := make(map[string]ZoneAbbrev, len(zoneAbbrevs))
 	for name, a := range zoneAbbrevs {

@@ -28,13 +28,20 @@ func pgTimezoneNames(r *reader) {
 	}
 }
 
+// pgTimezoneAbbrevs lists the default abbreviations, and those of the session's time zone, which take precedence.
 func pgTimezoneAbbrevs(r *reader) {
 	abbrevs := types.ZoneAbbrevs()
-	for _, name := range slices.Sorted(maps.Keys(abbrevs)) {
-		pgTimezoneAbbrevsRow{
-			abbrev:    text(strings.ToUpper(name)),
-			utcOffset: types.NewInterval(types.Interval{Micros: int64(abbrevs[name].East) * types.MicrosPerSecond}),
-			isDst:     boolean(abbrevs[name].Summer),
-		}.emit(r)
+	maps.Copy(abbrevs, types.LocalAbbrevs(r.env.Settings.Location, time.Now()))
+	for _, row := range AbbrevRows(abbrevs) {
+		r.emit(row...)
 	}
+}
+
+// AbbrevRows returns abbreviations of time zones as sorted rows of pg_timezone_abbrevs.
+func AbbrevRows(abbrevs map[string]types.ZoneAbbrev) (rows []types.Row) {
+	for _, name := range slices.Sorted(maps.Keys(abbrevs)) {
+		offset := types.Interval{Micros: int64(abbrevs[name].East) * types.MicrosPerSecond}
+		rows = append(rows, types.Row{text(strings.ToUpper(name)), types.NewInterval(offset), boolean(abbrevs[name].Summer)})
+	}
+	return rows
 }

@@ -94,3 +94,15 @@ set timezone = 'Asia/Shanghai';
 select timestamptz '2020-01-01 12:00 IST', timestamptz '2020-01-01 12:00 CST', timestamptz '1800-01-01 12:00 LMT';
 set timezone = 'UTC';
 select timestamptz '1800-01-01 12:00 LMT';
+
+-- The list of abbreviations has their meanings in the session's time zone.
+set timezone = 'Asia/Kolkata';
+select * from pg_timezone_abbrevs where abbrev in ('IST', 'MMT', 'EST') order by 1;
+select * from pg_timezone_abbrevs_abbrevs() where abbrev = 'IST';
+set timezone = 'America/Havana';
+select * from pg_timezone_abbrevs_zone() order by 1;
+set timezone = 'UTC+3';
+select * from pg_timezone_abbrevs_zone() order by 1;
+set timezone = 'Asia/Dubai';
+select * from pg_timezone_abbrevs_zone() order by 1;
+set timezone = 'UTC';
