@@ -47,7 +47,16 @@ func TestStatisticsViews(t *testing.T) {
 	// A reset applies to all nodes.
 	require.NoError(t, reader.exec(ctx, "select pg_stat_statements_reset()"))
 	expect(nil, "select query from pg_stat_statements where query like '%used%'")
-	require.NoError(t, b.exec(ctx, "select v from used where id = 7"))
+	for _, text := range []string{
+		"set pg_stat_statements.track = none", "select v from used where id = 6", "select k from used", "reset pg_stat_statements.track",
+		"select v from used where id = 7",
+	} {
+		require.NoError(t, b.exec(ctx, text))
+	}
+	expect(nil, "select query from pg_stat_statements where query = 'select k from used'")
+	require.Equal(t, "0A000", code(b.exec(ctx, "set pg_stat_statements.track = 'all'")))
+	require.Equal(t, "42602", code(b.exec(ctx, "set pg_stat_statements.max = 10")))
+	require.Equal(t, "42602", code(b.exec(ctx, "set cron.log_run = off")))
 	expect([]string{"[1]"}, "select calls from pg_stat_statements where query = 'select v from used where id = $1'")
 }
 

@@ -24,6 +24,8 @@ type Log struct {
 	LockWaitTime time.Duration
 	// Connections and Disconnections mean that the start and the end of the session are logged.
 	Connections, Disconnections bool
+	// Untracked means that the statistics of statements leave out those of the session.
+	Untracked bool
 	// minError and minMessage are the positions of log_min_error_statement and log_min_messages in severities.
 	minError, minMessage int
 }
@@ -70,8 +72,9 @@ type AutoExplain struct {
 func (a *AutoExplain) On() bool { return a.Loaded && a.MinDuration >= 0 }
 
 const (
-	autoExplain = "auto_explain"
-	catPreload  = "Client Connection Defaults / Shared Library Preloading"
+	autoExplain    = "auto_explain"
+	statStatements = "pg_stat_statements"
+	catPreload     = "Client Connection Defaults / Shared Library Preloading"
 )
 
 var (
@@ -104,8 +107,12 @@ var logging = []Variable{
 		apply: func(v *Values, s string) { v.Log.Statements = StatementClass(slices.Index(statementClasses, s)) }},
 	{Name: "session_preload_libraries", Kind: String, Context: Superuser, Private: true, Category: catPreload, Desc: "Lists shared libraries to preload into each backend.",
 		parse: parseLibraries},
-	{Name: "shared_preload_libraries", Kind: String, Context: Postmaster, System: true, Private: true, Boot: "pg_stat_statements", Category: catPreload, Desc: "Lists shared libraries to preload into server.",
+	{Name: "shared_preload_libraries", Kind: String, Context: Postmaster, System: true, Private: true, Boot: statStatements, Category: catPreload, Desc: "Lists shared libraries to preload into server.",
 		parse: parseLibraries},
+
+	{Name: statStatements + ".track", Kind: Enum, Context: Superuser, Hidden: true, Boot: "top", Values: []string{"none", "top", "all"}, Category: catOther, Desc: "Selects which statements are tracked by pg_stat_statements.",
+		parse: parseTrack,
+		apply: func(v *Values, s string) { v.Log.Untracked = s == "none" }},
 
 	explainVariable(Variable{Name: "log_analyze", Kind: Bool, Boot: "off", Desc: "Use EXPLAIN ANALYZE for plan logging.",
 		apply: func(v *Values, s string) { v.AutoExplain.Analyze = s == "on" }}),
@@ -131,6 +138,14 @@ var logging = []Variable{
 	explainVariable(Variable{Name: "log_wal", Kind: Bool, Boot: "off", fixed: true, Desc: "Log WAL usage."}),
 }
 
+// parseTrack refuses to track the statements of functions.
+func parseTrack(s string) (string, error) {
+	if s == "all" {
+		return "", sqlstate.Unsupported("%s.track = all", statStatements)
+	}
+	return s, nil
+}
+
 // explainVariable completes a variable of auto_explain.
 func explainVariable(v Variable) Variable {
 	v.Name, v.Library, v.Context, v.Category = autoExplain+"."+v.Name, autoExplain, Superuser, catOther
@@ -140,7 +155,7 @@ func explainVariable(v Variable) Variable {
 // library returns the name of the library in a file. All libraries are built in, and only auto_explain needs to be loaded.
 func library(file string) (string, error) {
 	name := strings.TrimSuffix(strings.TrimPrefix(file, "$libdir/"), ".so")
-	if name != autoExplain && name != "pg_stat_statements" && name != "plpgsql" {
+	if name != autoExplain && name != statStatements && name != "plpgsql" {
 		return "", sqlstate.New(sqlstate.UndefinedFile, "could not access file \"%s\": No such file or directory", file)
 	}
 	return name, nil

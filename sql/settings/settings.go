@@ -96,6 +96,9 @@ func CheckName(name string) error {
 	return checkCustom(name)
 }
 
+// reservedPrefixes belong to libraries that have more variables in PostgreSQL. A custom variable with such a name would have no effect.
+var reservedPrefixes = []string{autoExplain, "cron", statStatements}
+
 // checkCustom returns an error if a name is not valid for a custom variable. Custom variables need no declaration. Their names
 // have a prefix, as in "myapp.user".
 func checkCustom(name string) error {
@@ -113,9 +116,9 @@ func checkCustom(name string) error {
 			return invalidName(name)
 		}
 	}
-	if prefix, _, _ := strings.Cut(name, "."); strings.EqualFold(prefix, autoExplain) {
+	if prefix, _, _ := strings.Cut(strings.ToLower(name), "."); slices.Contains(reservedPrefixes, prefix) {
 		return sqlstate.New(sqlstate.InvalidName, "invalid configuration parameter name \"%s\"", name).
-			WithDetail("\"%s\" is a reserved prefix.", autoExplain)
+			WithDetail("\"%s\" is a reserved prefix.", prefix)
 	}
 	return nil
 }
