@@ -2,7 +2,6 @@ package bind
 
 import (
 	"errors"
-	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -17,8 +16,8 @@ import (
 type grouping struct {
 	b     *binder
 	keys  []plan.Item
-	byKey map[string]int // position in keys by expr.Key
-	sets  [][]int        // nil means one set with all keys
+	byKey map[string]groupKey // by expr.Key
+	sets  [][]int             // nil means one set with all keys
 	// outputs has the expr.Key of each output column, and byOutput the position in keys of those that are keys. Only a query with
 	// grouping sets has them.
 	outputs  []string
@@ -27,6 +26,12 @@ type grouping struct {
 	// plain are the keys that are plain columns.
 	plain plan.ColSet
 	made  plan.ColSet // columns that the Aggregate node produces
+}
+
+// groupKey is a grouped expression: its position in grouping.keys, and the column that replaces it above the aggregation.
+type groupKey struct {
+	position int
+	column   plan.ColID
 }
 
 // maxGroupingSets is PostgreSQL's limit.
@@ -45,7 +50,7 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	if len(core.GroupBy) == 0 {
 		return nil, nil
 	}
-	g := &grouping{b: b, byKey: make(map[string]int)}
+	g := &grouping{b: b, byKey: make(map[string]groupKey)}
 	single := !slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
 	if !single {
 		g.byOutput = map[int]int{}
@@ -240,12 +245,14 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return nil, errorf(sqlstate.UndefinedFunction, e.Position(), "could not identify an equality operator for type %s", x.Type().Plain())
 	}
 	var keys []int
-	if row, ok := x.(*expr.RowExpr); ok {
+	if g.byOutput != nil {
+		keys = append(keys, g.outputKey(x, output))
+	} else if row, ok := x.(*expr.RowExpr); ok {
 		for _, f := range row.Fields {
 			keys = append(keys, g.key(f))
 		}
 	} else {
-		keys = append(keys, g.outputKey(x, output))
+		keys = append(keys, g.key(x))
 	}
 	if err := checkTargetCount(len(g.keys)); err != nil {
 		return nil, err
@@ -278,8 +285,8 @@ func sameSubqueries(e ast.Expr, x expr.Expr, targets []target) int {
 
 func (g *grouping) key(x expr.Expr) int {
 	k := expr.Key(x)
-	if i, ok := g.byKey[k]; ok {
-		return i
+	if known, ok := g.byKey[k]; ok {
+		return known.position
 	}
 	id := plan.NoCol
 	if ref, ok := x.(*expr.ColumnRef); ok && g.b.owner[ref.Ordinal] == g.b.level {
@@ -287,30 +294,37 @@ func (g *grouping) key(x expr.Expr) int {
 	} else {
 		id = g.b.columnFor("?column?", x)
 	}
-	g.byKey[k] = len(g.keys)
+	g.byKey[k] = groupKey{len(g.keys), id}
 	g.keys = append(g.keys, plan.Item{ID: id, Expr: x})
 	return len(g.keys) - 1
 }
 
-// outputKey is like key for an item of GROUP BY. output is the output column that the item names, or -1. Without a name, the item
-// stands for the first output column with its expression.
+// outputKey is like key for an item of grouping sets. output is the output column that the item names by its alias or position. If it
+// is -1, the item stands for the first output column with its expression.
 //
-// As in PostgreSQL, two output columns with the same expression are two keys, so a grouping set can omit one of them. All other uses
-// of the expression refer to the earlier key.
+// As in PostgreSQL, two output columns with the same expression are two keys, so a grouping set can omit one of them. Other uses of
+// the expression get the value of the leftmost such column, but GROUPING reports on the one that GROUP BY names first.
 func (g *grouping) outputKey(x expr.Expr, output int) int {
-	if output < 0 && g.byOutput != nil {
-		output = slices.Index(g.outputs, expr.Key(x))
-	}
-	if output < 0 || g.byOutput == nil {
-		return g.key(x)
+	k := expr.Key(x)
+	if output < 0 {
+		if output = slices.Index(g.outputs, k); output < 0 {
+			return g.key(x)
+		}
 	}
 	if i, ok := g.byOutput[output]; ok {
 		return i
 	}
 	i := g.key(x)
-	if slices.Contains(slices.Collect(maps.Values(g.byOutput)), i) {
-		i = len(g.keys)
-		g.keys = append(g.keys, plan.Item{ID: g.b.columnFor("?column?", x), Expr: x})
+	for other, otherKey := range g.outputs {
+		if leftmost, ok := g.byOutput[other]; ok && otherKey == k {
+			i = len(g.keys)
+			column := g.b.md.Columns[g.keys[leftmost].ID]
+			g.keys = append(g.keys, plan.Item{ID: g.b.newColumn(column.ShownAs(column.Name)), Expr: x})
+			if output < other {
+				g.keys[i].ID, g.keys[leftmost].ID = g.keys[leftmost].ID, g.keys[i].ID
+			}
+			break
+		}
 	}
 	g.byOutput[output] = i
 	return i
@@ -420,8 +434,11 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 // rewrite replaces grouping keys in e by references to the aggregate's columns. It fails if e uses an ungrouped column.
 func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 	b := g.b
-	if i, ok := g.byKey[expr.Key(e)]; ok {
-		return b.md.Ref(g.keys[i].ID), nil
+	if _, ok := e.(*expr.Const); ok && g.byOutput != nil {
+		return e, nil // only the output column that is the key becomes NULL
+	}
+	if key, ok := g.byKey[expr.Key(e)]; ok {
+		return b.md.Ref(key.column), nil
 	}
 	if id := virtualColumn(e); id != plan.NoCol && b.owner[id] == b.level && g.primaryKey(id) == nil {
 		return nil, g.errUngrouped(id, b.positions.Refs[e.(*expr.Cast).Column], false)
@@ -498,7 +515,10 @@ func (g *grouping) primaryKey(id plan.ColID) *catalog.Index {
 		ord := c.Rel.Table.MustOrdinal(pc.Num)
 		key := c.Rel.Cols[ord]
 		if !g.plain.Has(key) || slices.ContainsFunc(g.sets, func(set []int) bool {
-			return !slices.ContainsFunc(set, func(i int) bool { return g.keys[i].ID == key })
+			return !slices.ContainsFunc(set, func(i int) bool {
+				ref, ok := g.keys[i].Expr.(*expr.ColumnRef)
+				return ok && plan.ColID(ref.Ordinal) == key
+			})
 		}) {
 			return nil
 		}
@@ -564,14 +584,14 @@ func (g *grouping) groupingValue(u groupingUse) (expr.Expr, error) {
 	}
 	var out expr.Expr = int4(0)
 	for k, a := range u.args {
-		i, ok := g.byKey[expr.Key(a)]
+		key, ok := g.byKey[expr.Key(a)]
 		if !ok {
 			return nil, errorf(sqlstate.GroupingError, location(u.exprs[k]), "arguments to GROUPING must be grouping expressions of the associated query level")
 		}
 		if g.agg.GroupingID == plan.NoCol {
 			continue
 		}
-		bit, err := expr.NewCast(b.s, op("&", op(">>", b.md.Ref(g.agg.GroupingID), int4(i)), expr.NewConst(types.Int8, types.NewInt(1))), types.Int4)
+		bit, err := expr.NewCast(b.s, op("&", op(">>", b.md.Ref(g.agg.GroupingID), int4(key.position)), expr.NewConst(types.Int8, types.NewInt(1))), types.Int4)
 		if err != nil {
 			return nil, err
 		}

@@ -90,12 +90,6 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 			return nil, change.WithoutPosition(err)
 		}
 		c.Collation = collation
-		if lacks, err := LacksCollation(x, t, &c, el.Collation); err != nil {
-			return nil, err
-		} else if lacks {
-			return nil, sqlstate.New(sqlstate.IndeterminateCollation, "could not determine which collation to use for index expression").
-				WithHint("Use the COLLATE clause to set the collation explicitly.")
-		}
 		if err := Weights(x, t, ix, &c); err != nil {
 			return nil, err
 		}

@@ -86,12 +86,6 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 				}
 			}
 		}
-		if lacks, err := index.LacksCollation(x, t, &k, el.Collation); err != nil {
-			return err
-		} else if lacks {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "no collation was derived for partition key column %d with collatable type %s",
-				len(p.Keys)+1, k.Type.Plain()).WithHint("Use the COLLATE clause to set the collation explicitly.")
-		}
 		var err error
 		if k.Collation, err = bind.Collation(x.Ctx, x.Catalog, el.Collation, k.Source(t)); err != nil {
 			return err

@@ -173,3 +173,17 @@ select x as a, x as b from (values (1), (2)) v(x) group by rollup (b);
 select x as a, x as b, grouping(x) from (values (1), (2)) v(x) group by distinct cube (1, 2, 2);
 select * from (select x as a, x as b from (values (1), (2)) v(x) group by cube (a, b)) s where a = 1 and b is null;
 select x collate "en-x-icu" as a, x collate "en-x-icu" as b from (values ('a'), ('B')) v(x) group by rollup (a, b);
+create table twice_grouped (x int primary key, y int);
+insert into twice_grouped values (1, 10), (2, 10);
+select x a, x b from twice_grouped group by rollup (b), a having x is null;
+select x a, x b, x + 1, (select x), sum(x) over (partition by x) from twice_grouped group by rollup (b), a;
+select x a, x b, x + 1, grouping(x) from twice_grouped group by grouping sets ((b), (a, b));
+select x a, x b, x c, x + 0 from twice_grouped group by grouping sets (c, a, b);
+select x a, x b, y from twice_grouped group by rollup (a), b;
+select x a, x b, y from twice_grouped group by rollup (b), a;
+
+-- An omitted row is NULL as a whole. An omitted constant does not change other expressions with this constant.
+select row(x, y) a, count(*) from twice_grouped group by rollup (a);
+select row(x, y), x from twice_grouped group by rollup (row(x, y)), x order by 1, 2;
+select 1 a, 1 b, 1 c, x + 1 from twice_grouped group by rollup (b), x;
+select 1 a, count(*) from twice_grouped group by rollup (a) having count(*) > 1;
