@@ -156,14 +156,20 @@ func optionList(options []catalog.Param) string {
 	return "(" + strings.Join(parts, ", ") + ")"
 }
 
+// collateClause returns the COLLATE clause of a key with a leading space, or "" if the key has the collation of its column or expression.
+func collateClause(ctx context.Context, c *catalog.Collection, t *catalog.Table, k *catalog.IndexColumn) string {
+	if k.Collation == 0 || k.Num != 0 && k.ValueType(t).CollationOf() == k.Source(t).CollationOf() {
+		return ""
+	}
+	return " COLLATE " + CollationName(ctx, c, k.Collation)
+}
+
 // indexElement returns column i of an index with its collation, operator class and order.
 func indexElement(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, x *catalog.Index, i int, pretty bool) string {
 	var b strings.Builder
 	col := &x.Columns[i]
 	b.WriteString(IndexColumnDef(ctx, c, d, t, x, i+1, pretty))
-	if id := col.ValueType(t).CollationOf(); id != col.Source(t).CollationOf() {
-		b.WriteString(" COLLATE " + CollationName(ctx, c, catalog.ID(id)))
-	}
+	b.WriteString(collateClause(ctx, c, t, col))
 	if col.OpClass != "" {
 		b.WriteString(" " + opClassName(ctx, c, col))
 	}

@@ -240,9 +240,7 @@ func PartitionKeyDef(ctx context.Context, c *catalog.Collection, d Definer, id c
 	keys := partitionKeys(ctx, c, d, t, false)
 	for i := range keys {
 		k := &t.Partitioning.Keys[i]
-		if id := k.ValueType(t).CollationOf(); id != k.Source(t).CollationOf() {
-			keys[i] += " COLLATE " + CollationName(ctx, c, catalog.ID(id))
-		}
+		keys[i] += collateClause(ctx, c, t, k)
 		if g, ok := c.ByID(k.UserClass).(*catalog.OperatorGroup); ok && !g.Default {
 			keys[i] += " " + c.QualifiedName(ctx, &g.Header)
 		} else if k.OpClass != "" {

@@ -65,23 +65,23 @@ func Nondeterministic(x *change.Txn, t *types.T) *catalog.Collation {
 	return x.CollationIn(t, func(o catalog.TextOrder) bool { return o.Nondeterministic })
 }
 
-// ComparedType is like catalog.IndexColumn.ValueType, but an expression also has the collation that it derives from its inputs.
-func ComparedType(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (*types.T, error) {
-	vt, _, err := deriveCollation(x, t, k)
-	return vt, err
-}
-
-// LacksCollation reports whether the collations in the expression of a key conflict, and no COLLATE clause decides between them.
-func LacksCollation(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn, clause ast.ObjectName) (bool, error) {
-	if !clause.IsZero() {
-		return false, nil
+// SetCollation applies the COLLATE clause of a key, which may be zero.
+func SetCollation(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn, clause ast.ObjectName) (err error) {
+	if k.Collation, err = bind.Collation(x.Ctx, x.Catalog, clause, k.Source(t)); err != nil || clause.IsZero() || k.Collation != 0 {
+		return err
 	}
-	_, conflict, err := deriveCollation(x, t, k)
-	return conflict, err
+	// The clause names the collation of the type. It matters only if the expression has another one.
+	own := k.Source(t).CollationOf()
+	derived, conflict, err := ComparedType(x, t, k)
+	if err == nil && (conflict || derived.CollationOf() != own) {
+		k.Collation = catalog.ID(own)
+	}
+	return err
 }
 
-// deriveCollation returns the type of a key with the collation of its expression. In a conflict, the type keeps its own collation.
-func deriveCollation(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (vt *types.T, conflict bool, err error) {
+// ComparedType returns the type of a key with the collation by which its values are compared. Without a COLLATE clause, an expression
+// derives it from its parts. conflict reports that these have different collations.
+func ComparedType(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (vt *types.T, conflict bool, err error) {
 	if vt = k.ValueType(t); k.Num != 0 || k.Collation != 0 || vt.CollationOf() == 0 {
 		return vt, false, nil
 	}
@@ -102,9 +102,13 @@ func deriveCollation(x *change.Txn, t *catalog.Table, k *catalog.IndexColumn) (v
 
 // Weights makes an index compare the weights of a column's texts if their collation is nondeterministic.
 func Weights(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.IndexColumn) error {
-	vt, err := ComparedType(x, t, k)
+	vt, conflict, err := ComparedType(x, t, k)
 	if err != nil {
 		return err
+	}
+	if conflict {
+		return sqlstate.New(sqlstate.IndeterminateCollation, "could not determine which collation to use for index expression").
+			WithHint("Use the COLLATE clause to set the collation explicitly.")
 	}
 	l, record := Nondeterministic(x, vt), vt.CollationOf() == 0
 	if l == nil {

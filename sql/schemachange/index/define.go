@@ -8,7 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -85,11 +84,9 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 				return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "column %q has pseudo-type record", label[len(label)-1])
 			}
 		}
-		collation, err := bind.Collation(x.Ctx, x.Catalog, el.Collation, c.Source(t))
-		if err != nil {
+		if err := SetCollation(x, t, &c, el.Collation); err != nil {
 			return nil, change.WithoutPosition(err)
 		}
-		c.Collation = collation
 		if err := Weights(x, t, ix, &c); err != nil {
 			return nil, err
 		}

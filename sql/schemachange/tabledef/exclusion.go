@@ -58,7 +58,7 @@ func AddExclusion(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error
 	for i := range ix.Columns {
 		c := &ix.Columns[i]
 		c.Exclude = k.Exclude.Operators[i].Name
-		compared, err := index.ComparedType(x, t, c)
+		compared, _, err := index.ComparedType(x, t, c)
 		if err != nil {
 			return err
 		}

@@ -9,7 +9,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/function"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
@@ -86,14 +85,21 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 				}
 			}
 		}
-		var err error
-		if k.Collation, err = bind.Collation(x.Ctx, x.Catalog, el.Collation, k.Source(t)); err != nil {
+		if err := index.SetCollation(x, t, &k, el.Collation); err != nil {
 			return err
 		}
 		if err := function.SetKeyClass(x, strategy, &k, el.OpClass); err != nil {
 			return err
 		}
-		if k.Order, err = partitionOrder(x, t, strategy, &k); err != nil {
+		compared, conflict, err := index.ComparedType(x, t, &k)
+		if err != nil {
+			return err
+		}
+		if conflict {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "no collation was derived for partition key column %d with collatable type %s",
+				len(p.Keys)+1, k.Type.Plain()).WithHint("Use the COLLATE clause to set the collation explicitly.")
+		}
+		if k.Order, err = partitionOrder(x, t, strategy, &k, catalog.ID(compared.CollationOf())); err != nil {
 			return err
 		}
 		p.Keys = append(p.Keys, k)
@@ -110,13 +116,8 @@ func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
 }
 
 // partitionOrder returns the rules by which a partition key compares texts. Deterministic collations agree on equality, so they
-// matter only for ranges.
-func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn) (catalog.TextOrder, error) {
-	compared, err := index.ComparedType(x, t, k)
-	if err != nil {
-		return catalog.TextOrder{}, err
-	}
-	id := catalog.ID(compared.CollationOf())
+// matter only for ranges. id is the collation of the key.
+func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn, id catalog.ID) (catalog.TextOrder, error) {
 	if key := k.ValueType(t).Basic(); strategy == catalog.PartitionByRange && !x.Catalog.CollationByID(catalog.CollationIDDefault).ByBytes() {
 		if family := cmp.Or(key.Elem, key).Basic().Family; family == types.FamRecord || family == types.FamJSONB {
 			return catalog.TextOrder{}, sqlstate.Unsupported("a range partition key of type %s in a database with a locale", key.Plain())

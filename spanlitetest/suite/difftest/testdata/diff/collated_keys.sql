@@ -138,3 +138,16 @@ alter table two_collations add exclude ((a || b) with =);
 create index on two_collations ((a || b) collate "C", ((b || a) collate "C"), (a || b) collate "default", length(a || b));
 create table two_collations_split (a text collate "C", b text collate "POSIX") partition by range ((a || b));
 create table two_collations_split (a text collate "C", b text collate "POSIX") partition by range (((a || b) collate "C"));
+select pg_get_indexdef(indexrelid) from pg_index where indrelid = 'two_collations'::regclass;
+create table one_collation (a text collate "C", b text collate "C");
+create index on one_collation ((a || b));
+alter table one_collation alter b type text collate "POSIX";
+
+-- COLLATE "default" overrides the collation of an expression.
+create table default_order (a text collate "en-x-icu") partition by range ((a || '') collate "default");
+create table default_order_1 partition of default_order for values from (minvalue) to ('m');
+create unique index on default_order_1 ((a || '') collate "default");
+insert into default_order values ('Z'), ('a');
+select a from default_order where a || '' < 'b';
+select a from default_order where (a || '') collate "default" < 'a';
+select pg_get_partkeydef('default_order'::regclass), pg_get_indexdef(indexrelid) from pg_index where indrelid = 'default_order_1'::regclass;
