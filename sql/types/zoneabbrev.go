@@ -177,9 +177,9 @@ func LocalAbbrevs(loc *time.Location, now time.Time) map[string]ZoneAbbrev {
 	out := map[string]ZoneAbbrev{}
 	for t := range zoneChanges(loc) {
 		name, east := t.Zone()
-		name = strings.ToLower(name)
-		if _, used := out[name]; isZoneWord(name) && !(used && t.After(now)) {
-			out[name] = ZoneAbbrev{East: east, Summer: t.IsDST()}
+		key := strings.ToLower(name)
+		if _, used := out[key]; isZoneWord(name) && name == strings.ToUpper(name) && !(used && t.After(now)) {
+			out[key] = ZoneAbbrev{East: east, Summer: t.IsDST()}
 		}
 	}
 	return out

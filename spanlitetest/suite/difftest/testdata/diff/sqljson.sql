@@ -159,7 +159,7 @@ select count(j::int), count(*) filter (where j::int is null), (select count(*) f
 select 'null'::jsonb::tiny;
 select jsonb_populate_record_valid(null::pair, '{"a": 1}'), jsonb_populate_record_valid(null::pair, '{"a": "x"}');
 
--- The year of datetime() can have any number of digits.
+-- The year of datetime() need not have four digits.
 select s, jsonb_path_query_array(to_jsonb(s), '$.datetime()', silent => true) from unnest(array['12345-01-02', '5-01-02', '10-11-12',
   '99-1-2 3:04:05', '0-01-01', '-5-01-01', '-5-01-01 10:00:00+03', '-4714-01-01', '00005-01-02', '294276-12-31 23:00:00', '294277-01-01 00:00:00',
   '20200-01-02T03:04:05+03', '2020-01-02T03:04:05 +03']) s;

@@ -103,6 +103,6 @@ set timezone = 'America/Havana';
 select * from pg_timezone_abbrevs_zone() order by 1;
 set timezone = 'UTC+3';
 select * from pg_timezone_abbrevs_zone() order by 1;
-set timezone = 'Asia/Dubai';
+set timezone = 'Pacific/Guam';
 select * from pg_timezone_abbrevs_zone() order by 1;
 set timezone = 'UTC';
