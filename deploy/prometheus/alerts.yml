@@ -5,6 +5,17 @@
 groups:
   - name: spanlite-nodes
     rules:
+      - alert: SpanliteClusterDown
+        expr: count by (job) (up{job=~"spanlite.*"}) unless on (job) spanlite_ready == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} reports that it serves clients."
+          description: >-
+            The nodes are down, have lost their majority, or cannot be reached by Prometheus.
+          action: >-
+            Request /health from each node, read the logs, and start the nodes that have stopped.
+
       - alert: SpanliteNodeDown
         expr: avg by (job, node) (spanlite_node_live) <= 0.5
         for: 1m

@@ -47,6 +47,20 @@ tests:
         expr: count_over_time(ALERTS{alertstate="firing"}[3h])
         exp_samples: []
 
+  - name: A cluster without any node raises a critical alert, although it has no metrics.
+    interval: 1m
+    input_series:
+      - {series: 'up{job="spanlite-lost",instance="a"}', values: '1x5 0x10'}
+      - {series: 'spanlite_ready{job="spanlite-lost",instance="a"}', values: '1x5 stale'}
+      - {series: 'up{job="spanlite",instance="b"}', values: '1x5 0x10'}
+      - {series: 'up{job="spanlite",instance="c"}', values: '1x15'}
+      - {series: 'spanlite_ready{job="spanlite",instance="c"}', values: '1x15'}
+    promql_expr_test:
+      - eval_time: 8m
+        expr: count by (alertname, job) (ALERTS{alertstate="firing", severity="critical"})
+        exp_samples:
+          - {labels: '{alertname="SpanliteClusterDown", job="spanlite-lost"}', value: 1}
+
   - name: Each alert fires.
     interval: 1m
     input_series:
@@ -93,6 +107,7 @@ tests:
       - eval_time: 3h
         expr: count by (alertname) (ALERTS{alertstate="firing"})
         exp_samples:
+          - {labels: '{alertname="SpanliteClusterDown"}', value: 1}
           - {labels: '{alertname="SpanliteNodeDown"}', value: 1}
           - {labels: '{alertname="SpanliteScrapeFails"}', value: 1}
           - {labels: '{alertname="SpanliteNodeNotReady"}', value: 1}
