@@ -13,7 +13,7 @@ import (
 // the authority. It may be missing. 'spanlite cert revoke' writes it.
 const RevocationsFile = "ca.crl"
 
-// revocations is a valid RevocationsFile. The zero value stands for a missing one.
+// revocations has the verified contents of RevocationsFile. The zero value stands for a missing file.
 type revocations struct {
 	// text has the contents of the file.
 	text []byte

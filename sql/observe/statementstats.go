@@ -238,8 +238,8 @@ func (r *statementRegistry) all(plans bool) []StatementStats {
 	return out
 }
 
-// Count adds a finished execution to the counters c, unless c is nil. executed is its plan, or nil. epoch grows whenever
-// plans become invalid. choice says why the plan was chosen, and is empty for a generic plan.
+// Count adds a finished execution to the counters c, unless c is nil or the session is untracked. executed is its plan, or nil.
+// epoch grows whenever plans become invalid. choice says why the plan was chosen, and is empty for a generic plan.
 //
 // The first execution of a choice also leaves its plan as a sample, and so does the first one after each change of the catalog or of the
 // planner's statistics. These executions have just been planned, which costs much more than printing the plan.

@@ -24,7 +24,7 @@ type Log struct {
 	LockWaitTime time.Duration
 	// Connections and Disconnections mean that the start and the end of the session are logged.
 	Connections, Disconnections bool
-	// Untracked means that the statistics of statements leave out those of the session.
+	// Untracked means that pg_stat_statements does not count the session's statements.
 	Untracked bool
 	// minError and minMessage are the positions of log_min_error_statement and log_min_messages in severities.
 	minError, minMessage int
@@ -138,7 +138,7 @@ var logging = []Variable{
 	explainVariable(Variable{Name: "log_wal", Kind: Bool, Boot: "off", fixed: true, Desc: "Log WAL usage."}),
 }
 
-// parseTrack refuses to track the statements of functions.
+// parseTrack refuses the value "all", because the statements of functions are not counted.
 func parseTrack(s string) (string, error) {
 	if s == "all" {
 		return "", sqlstate.Unsupported("%s.track = all", statStatements)

@@ -96,7 +96,7 @@ func CheckName(name string) error {
 	return checkCustom(name)
 }
 
-// reservedPrefixes belong to libraries that have more variables in PostgreSQL. A custom variable with such a name would have no effect.
+// reservedPrefixes belong to built-in libraries. An unknown variable with such a prefix would be an option without effect.
 var reservedPrefixes = []string{autoExplain, "cron", statStatements}
 
 // checkCustom returns an error if a name is not valid for a custom variable. Custom variables need no declaration. Their names
