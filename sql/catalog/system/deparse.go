@@ -156,7 +156,7 @@ func optionList(options []catalog.Param) string {
 	return "(" + strings.Join(parts, ", ") + ")"
 }
 
-// collateClause returns the COLLATE clause of a key with a leading space, or "" if the key has the collation of its column or expression.
+// collateClause returns the COLLATE clause of a key with a leading space, or "" if the key has none or that of its column.
 func collateClause(ctx context.Context, c *catalog.Collection, t *catalog.Table, k *catalog.IndexColumn) string {
 	if k.Collation == 0 || k.Num != 0 && k.ValueType(t).CollationOf() == k.Source(t).CollationOf() {
 		return ""

@@ -382,6 +382,15 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 		r, err = g.rewrite(x)
 		return r
 	}
+	// A key by which rows are sorted stands for the grouping key, even if it is a constant.
+	rewriteKey := func(x expr.Expr) expr.Expr {
+		if x != nil && g.byOutput != nil {
+			if key, ok := g.byKey[expr.Key(x)]; ok {
+				return b.md.Ref(key.column)
+			}
+		}
+		return rewrite(x)
+	}
 	for i := range targets {
 		if key, ok := g.byOutput[i]; ok {
 			targets[i].x = b.md.Ref(g.keys[key].ID)
@@ -391,17 +400,17 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 	}
 	having = rewrite(having)
 	for i := range order {
-		order[i].x = rewrite(order[i].x)
+		order[i].x = rewriteKey(order[i].x)
 	}
 	for i := range on {
-		on[i].x = rewrite(on[i].x)
+		on[i].x = rewriteKey(on[i].x)
 	}
 	for i := range lv.windows {
 		u := &lv.windows[i]
 		u.item.Call = u.item.Call.MapExprs(rewrite)
 		spec := *u.spec
-		spec.order = plan.MapSort(spec.order, rewrite)
-		spec.partition = plan.MapAll(spec.partition, rewrite)
+		spec.order = plan.MapSort(spec.order, rewriteKey)
+		spec.partition = plan.MapAll(spec.partition, rewriteKey)
 		u.spec = &spec
 	}
 	for i := range lv.sets {
@@ -434,10 +443,10 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 // rewrite replaces grouping keys in e by references to the aggregate's columns. It fails if e uses an ungrouped column.
 func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 	b := g.b
-	if _, ok := e.(*expr.Const); ok && g.byOutput != nil {
-		return e, nil // only the output column that is the key becomes NULL
-	}
 	if key, ok := g.byKey[expr.Key(e)]; ok {
+		if g.byOutput != nil && !expr.Has(e, expr.PerExecution&^expr.ReadsParams) {
+			return e, nil // a grouping set that omits a constant does not change its other uses
+		}
 		return b.md.Ref(key.column), nil
 	}
 	if id := virtualColumn(e); id != plan.NoCol && b.owner[id] == b.level && g.primaryKey(id) == nil {

@@ -187,3 +187,8 @@ select row(x, y) a, count(*) from twice_grouped group by rollup (a);
 select row(x, y), x from twice_grouped group by rollup (row(x, y)), x order by 1, 2;
 select 1 a, 1 b, 1 c, x + 1 from twice_grouped group by rollup (b), x;
 select 1 a, count(*) from twice_grouped group by rollup (a) having count(*) > 1;
+select 1 + 1, (1 + 1) * 2, 1::int8 + 1 from twice_grouped group by rollup (1 + 1, 1::int8);
+select 1 k, count(*) over (partition by 1), rank() over (order by 1) from twice_grouped group by rollup (k);
+select count(*), grouping(1 + 1) from twice_grouped group by rollup (1 + 1) order by 1 + 1 desc;
+prepare grouped_parameter(int) as select $1 a, $1 b, $1 + 1 from twice_grouped group by rollup (a);
+execute grouped_parameter(3);
