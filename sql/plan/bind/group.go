@@ -444,7 +444,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 	b := g.b
 	if key, ok := g.byKey[expr.Key(e)]; ok {
-		if g.byOutput != nil && !expr.Has(e, expr.PerExecution&^expr.ReadsParams) {
+		if g.byOutput != nil && isConstantKey(e) {
 			return e, nil // a grouping set that omits a constant does not change its other uses
 		}
 		return b.md.Ref(key.column), nil
@@ -485,6 +485,16 @@ func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 		return e, nil
 	}
 	return e.WithChildren(out), nil
+}
+
+// isConstantKey reports whether e consists of constants and parameters. A virtual column is a column, whatever its expression is.
+func isConstantKey(e expr.Expr) bool {
+	constant := !expr.Has(e, expr.PerExecution&^expr.ReadsParams)
+	expr.Walk(e, func(part expr.Expr) bool {
+		constant = constant && virtualColumn(part) == plan.NoCol
+		return constant
+	})
+	return constant
 }
 
 // rewriteSubquery is rewrite for a subquery. The query itself may only use grouped columns. The left side of IN, ANY or ALL may also

@@ -192,3 +192,6 @@ select 1 k, count(*) over (partition by 1), rank() over (order by 1) from twice_
 select count(*), grouping(1 + 1) from twice_grouped group by rollup (1 + 1) order by 1 + 1 desc;
 prepare grouped_parameter(int) as select $1 a, $1 b, $1 + 1 from twice_grouped group by rollup (a);
 execute grouped_parameter(3);
+alter table twice_grouped add c int generated always as (20) virtual;
+select x, c, c + 1 from twice_grouped group by grouping sets (x, c) having c = 20;
+select (c + 1) * 2 from twice_grouped group by rollup (c + 1);
