@@ -140,6 +140,7 @@ var endPoints = map[string]audience{
 	"call cluster.encryption":   administrators,
 	"call node.encryption":      administrators,
 	"call secret.rotate":        administrators,
+	"call secret.export":        administrators,
 	"call secret.keys":          administrators,
 	"call txn.conflicts":        administrators,
 	"call txn.describe":         administrators,
