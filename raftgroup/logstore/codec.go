@@ -178,6 +178,11 @@ func decodeFrame(b []byte, generation uint64) (f frame, size int64, ok bool) {
 	if b[12] == 0 {
 		return f, 0, false
 	}
+	// The zeros after the kind exclude random bytes without a checksum. A recycled file consists of such bytes once it has a new key,
+	// and recovery tries each of its offsets. One length in a hundred would fit into the file.
+	if b[13]|b[14]|b[15] != 0 {
+		return f, 0, false
+	}
 	n := int64(binary.LittleEndian.Uint32(b[4:]))
 	if generationAt(b) != generation || n > int64(len(b)-frameHeaderSize) {
 		return f, 0, false

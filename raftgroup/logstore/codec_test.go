@@ -14,3 +14,14 @@ func TestEntryIsNoFrame(t *testing.T) {
 	_, _, ok := decodeFrame(old, generation)
 	require.False(t, ok)
 }
+
+// TestNoiseIsNoFrame checks that the zero bytes of a header count. Otherwise random bytes would often need a checksum of megabytes.
+func TestNoiseIsNoFrame(t *testing.T) {
+	const generation = 6
+	for at := 13; at < 16; at++ {
+		b := make([]byte, frameHeaderSize)
+		b[at] = 1
+		_, _, ok := decodeFrame(finishFrame(b, kindRemove, 7, generation, 0), generation)
+		require.False(t, ok, "byte %d", at)
+	}
+}

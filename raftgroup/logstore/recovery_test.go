@@ -163,6 +163,25 @@ func TestTornTailOfNewestSegment(t *testing.T) {
 	require.NoError(t, l.Close())
 }
 
+// TestNewestSegmentIsNoise opens a log after a crash in which a recycled file got a new key, but no header.
+func TestNewestSegmentIsNoise(t *testing.T) {
+	fs := vfs.NewMem()
+	writeSome(t, fs)
+	require.NoError(t, openSmall(t, fs).Close()) // seals the newest segment
+	file, err := fs.Create("log/0000000003.log", "test")
+	require.NoError(t, err)
+	_, err = io.CopyN(file, rand.NewChaCha8([32]byte{}), 64<<20)
+	require.NoError(t, errors.Join(err, file.Close()))
+
+	for last := uint64(100); last < 102; last++ {
+		l := openSmall(t, fs)
+		g, _ := l.Lookup(1)
+		require.Equal(t, fillers(11, last-10, 6, 1000), entriesIn(t, g))
+		require.NoError(t, l.Sync(g.Append(HardState{Term: 6}, fillers(last+1, 1, 6, 1000))))
+		require.NoError(t, l.Close())
+	}
+}
+
 func TestDamageIsReported(t *testing.T) {
 	for _, test := range []struct {
 		name   string
