@@ -76,6 +76,9 @@ func (p *pipeline) loadUsed(c *change) error {
 		return nil
 	}
 	t, n, event := c.from, c.from.w.plan, c.event()
+	if err := p.checkOldForTriggers(t.w.t, c.key, event); err != nil { // the values of a changed row may be gone
+		return err
+	}
 	keepsRows := func(g catalog.Trigger) bool { return g.Type&event != 0 && (g.OldTable != "" || g.NewTable != "") }
 	whole := slices.ContainsFunc(n.Table.Triggers, keepsRows) || slices.ContainsFunc(t.w.named.Triggers, keepsRows)
 	exprs := slices.Clone(n.Returning)

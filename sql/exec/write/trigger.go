@@ -172,8 +172,8 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 	if len(w.t.Triggers) == 0 {
 		return true, nil
 	}
-	if key != nil && p.writtenByFunction(key) && firesBeforeRows(w.t, event) {
-		return false, errAlreadyModified("updated")
+	if err := p.checkOldForTriggers(w.t, key, event); err != nil {
+		return false, err
 	}
 	xmin, err := w.oldXmin(event, key)
 	if err != nil {
@@ -204,6 +204,15 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 		}
 	}
 	return true, nil
+}
+
+// checkOldForTriggers returns an error if BEFORE triggers would get an old row that a function or trigger has changed. As in PostgreSQL,
+// the message is the same for all statements. key is nil for an insert.
+func (p *pipeline) checkOldForTriggers(t *catalog.Table, key []byte, event catalog.TriggerType) error {
+	if key != nil && p.writtenByFunction(key) && firesBeforeRows(t, event) {
+		return errAlreadyModified("updated")
+	}
+	return nil
 }
 
 // firesBefore reports whether a table has a BEFORE trigger for one of the events.

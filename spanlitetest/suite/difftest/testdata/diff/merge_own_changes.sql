@@ -32,3 +32,16 @@ end $$;
 create trigger next_row before update on t for each row execute function next_row();
 merge into t using generate_series(1, 2) g on id = g when matched then update set n = n + 1;
 select * from t where id < 3 order by id;
+
+-- The error of a BEFORE trigger is the same if the removed row had a large value.
+create table large_notes (id int primary key, n int, note text);
+insert into large_notes select g, 0, repeat('n', 100000) from generate_series(1, 2) g;
+create function remove_next() returns trigger language plpgsql as $$
+begin
+  if old.id = 1 and old.note <> '' then delete from large_notes where id = 2; end if;
+  return coalesce(new, old);
+end $$;
+create trigger remove_next before update or delete on large_notes for each row execute function remove_next();
+merge into large_notes using generate_series(1, 2) g on id = g when matched then update set n = n + 1;
+merge into large_notes using generate_series(1, 2) g on id = g when matched then delete;
+delete from large_notes;
