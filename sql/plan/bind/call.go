@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/stackdepth"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -622,13 +623,21 @@ func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 	return b.ref(item.ID, ast.NoPos), nil
 }
 
+// errUndefinedWindow is the error for a reference of w to a window that is not defined.
+func errUndefinedWindow(w *ast.Window) error {
+	return errorf(sqlstate.UndefinedObject, w.Pos, "window %q does not exist", w.Ref)
+}
+
 // window resolves a window definition.
 func (b *binder) window(w *ast.Window) (*windowSpec, error) {
 	spec := &windowSpec{frame: w.Frame, pos: w.Pos}
 	if w.Ref != "" {
 		def := b.level.named[w.Ref]
 		if def == nil {
-			return nil, errorf(sqlstate.UndefinedObject, w.Pos, "window %q does not exist", w.Ref)
+			return nil, errUndefinedWindow(w)
+		}
+		if err := cmp.Or(stackdepth.Check(), b.pc.Eval.Step(1)); err != nil { // a chain of references can be long
+			return nil, err
 		}
 		base, err := b.window(def)
 		if err != nil {

@@ -483,6 +483,9 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 			if lv.named[w.Name] != nil {
 				return nil, errorf(sqlstate.WindowingError, w.Pos, "window %q is already defined", w.Name)
 			}
+			if w.Ref != "" && lv.named[w.Ref] == nil { // only an earlier window counts, so there are no cycles
+				return nil, errUndefinedWindow(w)
+			}
 			lv.named[w.Name] = w
 		}
 	}

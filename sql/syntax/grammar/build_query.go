@@ -221,7 +221,8 @@ func (p *Parser) buildSelect(n *gast.SelectStmt, q *ast.Select) ast.QueryBody {
 	}
 	for i := range n.WindowSpecs {
 		w := p.buildWindow(&n.WindowSpecs[i])
-		w.Pos = pos
+		_, name, _ := decodeRef(n.WindowSpecs[i].Name.O)
+		w.Pos = p.TokPos(int(p.carriers[name].tok) + 2) // the parenthesis after AS
 		s.Windows = append(s.Windows, w)
 	}
 	return s

@@ -46,3 +46,14 @@ select id, lag(id) over (partition by m order by k) from e;
 create index on e (k);
 analyze e;
 select id, k from e where k = 3;
+
+-- A window can refer only to earlier ones, so it cannot refer to itself.
+select sum(a) over v from (values (1)) t(a) window w as (partition by a), v as (v order by a);
+select 1 window w as (w);
+select rank() over w window w as (v), v as (w);
+select rank() over w window w as (v), v as ();
+select rank() over w window w as (order by rank() over w);
+select rank() over w window w as (order by (select rank() over w));
+select rank() over (u) window w as (), v as (w), u as (v order by 1);
+select rank() over w window w as (), w as ();
+select rank() over w window w as (), unused as (order by missing);
