@@ -158,7 +158,7 @@ func (c *call) row(catalogName string, id catalog.ID) (*systemRow, error) {
 	return c.objectRow(c.systemCatalog(catalogName), objectClasses[catalogName], id)
 }
 
-// identify returns the names of an object. sub is the number of a column, or 0.
+// identify returns the names of an object. sub is the number of a column, or 0. It is ignored unless the object is a relation.
 func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	from, _ := c.coll.Source().Virtual().RelationByID(class)
 	kinds, known := objectClass{}, false
@@ -167,9 +167,6 @@ func (c *call) identify(class, id catalog.ID, sub int64) (identity, error) {
 	}
 	if !known {
 		return identity{}, sqlstate.New(sqlstate.InternalError, "unsupported object class: %d", class)
-	}
-	if sub != 0 && from.Name != "pg_class" {
-		return identity{}, sqlstate.New(sqlstate.InternalError, "invalid non-zero objectSubId for object class %d", class)
 	}
 	o := identity{kind: kinds.kind}
 	if from.Name == "pg_largeobject" {

@@ -59,6 +59,10 @@ set search_path = oa;
 select pg_describe_object(classid, objid, objsubid), pg_describe_object(refclassid, refobjid, refobjsubid), deptype from pg_depend
   where classid = 'pg_class'::regclass and objid in ('t'::regclass, 'p'::regclass, 'i'::regclass, 't_a_seq'::regclass, 'v'::regclass) order by 1, 2, 3;
 
+-- Only relations have numbered parts.
+select pg_describe_object('pg_proc'::regclass, 1242, 1), pg_identify_object('pg_type'::regclass, 23, -1), pg_identify_object_as_address('pg_namespace'::regclass, 11, 2);
+select pg_describe_object('pg_largeobject'::regclass, 1, -1);
+
 -- Objects that do not exist.
 select pg_identify_object('pg_class'::regclass, 0, 1), pg_identify_object_as_address('pg_proc'::regclass, 0, 0), pg_describe_object('pg_type'::regclass, 0, 0);
 select pg_describe_object(0, 0, 0), pg_describe_object('pg_largeobject'::regclass, 1, 0), pg_identify_object('pg_constraint'::regclass, 1, 0);
