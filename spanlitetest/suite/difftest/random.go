@@ -273,8 +273,9 @@ func (g *generator) condition(s *scope, depth int) string {
 // scalarSubquery returns a subquery with at most one row.
 func (g *generator) scalarSubquery(k kind, s *scope, depth int) string {
 	agg := map[kind][]string{
-		kInt: {"max(%s)", "min(%s)", "count(%s)::int", "sum(%s)::int", "count(distinct %s)::int"}, kNumeric: {"max(%s)", "sum(%s)"}, kFloat: {"max(%s)", "sum(%s)"},
-		kText: {"max(%s)", "min(%s)", "string_agg(%[1]s, ',' order by %[1]s)"}, kBool: {"bool_and(%s)", "bool_or(%s)"}, kDate: {"max(%s)", "min(%s)"},
+		kInt: {"max(%s)", "min(%s)", "count(%s)::int", "sum(%s)::int", "count(distinct %s)::int"}, kFloat: {"max(%s)", "sum(%s)"},
+		kNumeric: {"trim_scale(max(%s))", "sum(%s)"}, // either 1.0 or 1.00 may be the maximum
+		kText:    {"max(%s)", "min(%s)", "string_agg(%[1]s, ',' order by %[1]s)"}, kBool: {"bool_and(%s)", "bool_or(%s)"}, kDate: {"max(%s)", "min(%s)"},
 		kTimestamp: {"max(%s)", "min(%s)"}, kArray: {"max(%s)", "min(%s)"}, kJSON: {"jsonb_agg(%[1]s order by %[1]s)"},
 	}[k]
 	return "(" + g.subquery(k, s, depth, agg[g.r.IntN(len(agg))]) + ")"
@@ -408,10 +409,14 @@ func (g *generator) plain() string {
 	from := g.from(s, 1+g.r.IntN(3), 3)
 	n, limited := 1+g.r.IntN(4), g.chance(30)
 	var out, order []string
+	least := "min(x1)"
 	for i := range n {
 		k := g.anyKind()
 		if limited && k == kNumeric { // 1.0 and 1.00 are equal, so either may be the last row within the limit
 			k = kInt
+		}
+		if i == 0 && k == kNumeric { // either may also be the minimum
+			least = "trim_scale(min(x1))"
 		}
 		out = append(out, g.expr(k, s, 3)+fmt.Sprint(" as x", i+1))
 		order = append(order, fmt.Sprint(i+1)+g.pick("", "", " desc", " nulls first", " desc nulls last"))
@@ -425,7 +430,7 @@ func (g *generator) plain() string {
 		q += g.pick(fmt.Sprint(" limit ", g.r.IntN(20)), fmt.Sprint(" offset ", g.r.IntN(5)), fmt.Sprintf(" limit %d offset 3", g.r.IntN(20)))
 	}
 	if g.chance(10) {
-		return "with w as (" + q + ") select count(*), min(x1), max(x1::text) from w"
+		return "with w as (" + q + ") select count(*), " + least + ", max(x1::text) from w"
 	}
 	return q
 }
