@@ -195,25 +195,28 @@ func TimestampFromTime(t time.Time) int64 { return t.UnixMicro() + UnixEpochMicr
 func TimeFromTimestamp(ts int64) time.Time { return time.UnixMicro(ts - UnixEpochMicros).UTC() }
 
 // ZoneCache remembers time zones by name. It is safe for concurrent use. The zero value is an empty cache.
-type ZoneCache struct {
-	zones sync.Map // string -> *time.Location
+type ZoneCache = zoneCacheOf[*time.Location]
+
+// zoneCacheOf has a value for each name of a time zone.
+type zoneCacheOf[V any] struct {
+	zones sync.Map // string -> V
 	size  atomic.Int32
 }
 
 // zoneCacheMax is the maximum number of names in a ZoneCache. There are about 600 zones, but users can spell them in many ways.
 const zoneCacheMax = 2000
 
-// Get returns the zone with this name. If the cache does not have it, Get calls load.
-func (c *ZoneCache) Get(name string, load func() (*time.Location, bool)) (*time.Location, bool) {
-	if loc, ok := c.zones.Load(name); ok {
-		return loc.(*time.Location), true
+// Get returns the value for a name. If the cache does not have it, Get calls load.
+func (c *zoneCacheOf[V]) Get(name string, load func() (V, bool)) (V, bool) {
+	if v, ok := c.zones.Load(name); ok {
+		return v.(V), true
 	}
-	loc, ok := load()
+	v, ok := load()
 	if ok && c.size.Load() < zoneCacheMax {
 		c.size.Add(1)
-		c.zones.Store(strings.Clone(name), loc)
+		c.zones.Store(strings.Clone(name), v)
 	}
-	return loc, ok
+	return v, ok
 }
 
 // zoneCache has zones by their lower-case names.

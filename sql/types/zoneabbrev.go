@@ -84,20 +84,28 @@ func abbrevZone(name string) (*time.Location, bool) {
 	return time.FixedZone(upper, a.east*60), true
 }
 
-// localAbbrevs has the results of historyOf by zone and abbreviation.
-var localAbbrevs ZoneCache
+var (
+	// usedAbbrevs has the results of LocalAbbrevs by zone. Only its keys matter.
+	usedAbbrevs zoneCacheOf[map[string]ZoneAbbrev]
+	// localAbbrevs has the results of historyOf by zone and abbreviation.
+	localAbbrevs ZoneCache
+)
 
 // localAbbrev returns the meaning of an abbreviation in the session's time zone and its latest offset, such as IST in Asia/Kolkata. It
 // returns nil if the default meaning applies. name is in lower case.
 func localAbbrev(name string, s *Settings) (loc *time.Location, east int) {
-	usual, known := zoneAbbrevs[name]
-	if s == nil || s.Location == time.UTC || !known && name != "lmt" {
+	if s == nil || s.Location == time.UTC {
+		return nil, 0
+	}
+	used, _ := usedAbbrevs.Get(s.Location.String(), func() (map[string]ZoneAbbrev, bool) { return LocalAbbrevs(s.Location, time.Time{}), true })
+	if _, ok := used[name]; !ok {
 		return nil, 0
 	}
 	loc, _ = localAbbrevs.Get(s.Location.String()+" "+name, func() (*time.Location, bool) { return historyOf(strings.ToUpper(name), s.Location) })
 	if loc == nil {
 		return nil, 0
 	}
+	usual, known := zoneAbbrevs[name]
 	if _, east = time.Unix(math.MaxInt32, 0).In(loc).Zone(); known && east == usual.east*60 {
 		return nil, 0
 	}
