@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -10,8 +11,12 @@ import (
 // Fold replaces constant parts of e by their values. It also drops operands and CASE branches that constants make irrelevant. If
 // evaluating a part fails, the part stays and failed is set; ConstantError returns the error. A part also stays if its value is
 // much larger than its text, as in repeat('x', 100000000), because plans are cached.
-func Fold(ec *EvalContext, e Expr) (folded Expr, failed bool) {
+//
+// Fold returns an error only if a part that stays has exceeded the stack depth. The caller must then not evaluate the part again:
+// a function that calls itself would repeat the attempt on each level, which takes exponential time.
+func Fold(ec *EvalContext, e Expr) (folded Expr, failed bool, err error) {
 	large := false
+	var tooDeep map[Expr]error
 	folded = Transform(e, func(e Expr) Expr {
 		switch e := e.(type) {
 		case *BoolOp:
@@ -29,6 +34,12 @@ func Fold(ec *EvalContext, e Expr) (folded Expr, failed bool) {
 		d, err := e.Eval(ec, nil)
 		if err != nil {
 			failed = true
+			if sqlstate.CodeOf(err) == sqlstate.StatementTooComplex {
+				if tooDeep == nil {
+					tooDeep = map[Expr]error{}
+				}
+				tooDeep[e] = err
+			}
 			return e
 		}
 		c := &Const{T: e.Type()}
@@ -40,10 +51,16 @@ func Fold(ec *EvalContext, e Expr) (folded Expr, failed bool) {
 		}
 		return c
 	})
+	if tooDeep != nil {
+		Walk(folded, func(e Expr) bool {
+			err = cmp.Or(err, tooDeep[e])
+			return err == nil
+		})
+	}
 	if large {
 		folded = unfoldLarge(folded)
 	}
-	return folded, failed
+	return folded, failed, err
 }
 
 const (

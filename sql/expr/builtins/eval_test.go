@@ -78,7 +78,7 @@ func TestBatchAgainstRows(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", text, err)
 		}
-		e, _ = expr.Fold(ec, e)
+		e, _, _ = expr.Fold(ec, e)
 		for _, n := range []int{1, 17, types.BatchSize} {
 			b := testBatch(r, n)
 			for _, sel := range [][]uint16{nil, {}, evens(n)} {
@@ -514,7 +514,7 @@ func TestEvalDoesNotAllocate(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		e, _ = expr.Fold(ec, e)
+		e, _, _ = expr.Fold(ec, e)
 		if n := testing.AllocsPerRun(100, func() { _, _ = e.Eval(ec, row) }); n != 0 {
 			t.Errorf("Eval %s: %v allocations", text, n)
 		}
@@ -532,7 +532,7 @@ func benchmarkExpr(b *testing.B, text string) {
 	if err != nil {
 		b.Fatal(err)
 	}
-	e, _ = expr.Fold(ec, e)
+	e, _, _ = expr.Fold(ec, e)
 	batch := types.NewBatch(columnTypes)
 	r := rand.New(rand.NewPCG(5, 6))
 	for batch.N < types.BatchSize {

@@ -29,7 +29,8 @@ func TestFoldLarge(t *testing.T) {
 		require.NoError(t, err)
 		want, err := e.Eval(testContext(s), nil)
 		require.NoError(t, err)
-		folded, failed := expr.Fold(testContext(s), e)
+		folded, failed, err := expr.Fold(testContext(s), e)
+		require.NoError(t, err)
 		require.False(t, failed)
 		_, constant := folded.(*expr.Const)
 		require.Equal(t, c.folded, constant, "%.40s", c.text)
@@ -40,7 +41,7 @@ func TestFoldLarge(t *testing.T) {
 				}
 				return true
 			})
-			again, _ := expr.Fold(testContext(s), folded)
+			again, _, _ := expr.Fold(testContext(s), folded)
 			_, constant = again.(*expr.Const)
 			require.False(t, constant)
 		}

@@ -625,7 +625,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		if where, err = b.conditionIn(inIndexPred, oc.Where, "WHERE"); err != nil {
 			return nil, err
 		}
-		where, _ = expr.Fold(b.pc.Eval, where)
+		where, _, _ = expr.Fold(b.pc.Eval, where)
 	}
 	var out []*catalog.Index
 	match := func(x *catalog.Index, i int) {
@@ -634,7 +634,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 			return
 		}
 		if i >= 0 && ins.IndexPreds[i] != nil {
-			if pred, _ := expr.Fold(b.pc.Eval, ins.IndexPreds[i]); where == nil || !plan.Implies(where, pred) {
+			if pred, _, _ := expr.Fold(b.pc.Eval, ins.IndexPreds[i]); where == nil || !plan.Implies(where, pred) {
 				b.md.NeedsParams = b.md.NeedsParams || plan.Contains(where, plan.Is[*expr.Param])
 				return
 			}

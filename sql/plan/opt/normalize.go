@@ -1,6 +1,7 @@
 package opt
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
@@ -101,9 +102,9 @@ func (nz *normalizer) fold(e expr.Expr) expr.Expr {
 		}
 		return &c
 	})
-	e, failed := expr.Fold(nz.cfg.Eval, e)
+	e, failed, err := expr.Fold(nz.cfg.Eval, e)
 	if failed {
-		if err := nz.cfg.Eval.Canceled(); err != nil {
+		if err := cmp.Or(err, nz.cfg.Eval.Canceled()); err != nil {
 			panic(sqlstate.From(err)) // Optimize recovers
 		}
 	}
