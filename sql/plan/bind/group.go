@@ -18,8 +18,9 @@ type grouping struct {
 	keys  []plan.Item
 	byKey map[string]groupKey // by expr.Key
 	sets  [][]int             // nil means one set with all keys
-	// outputs has the expr.Key of each output column, and byOutput the position in keys of those that are keys. Only a query with
-	// grouping sets has them.
+	// hasSets means that the query has ROLLUP, CUBE or GROUPING SETS. Then outputs has the expr.Key of each output column, and byOutput
+	// the position in keys of those that are keys.
+	hasSets  bool
 	outputs  []string
 	byOutput map[int]int
 	agg      *plan.Aggregate
@@ -51,8 +52,8 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 		return nil, nil
 	}
 	g := &grouping{b: b, byKey: make(map[string]groupKey)}
-	single := !slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
-	if !single {
+	g.hasSets = slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
+	if g.hasSets {
 		g.byOutput = map[int]int{}
 		for _, t := range targets {
 			g.outputs = append(g.outputs, expr.Key(t.x))
@@ -81,7 +82,7 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	if core.GroupDistinct {
 		sets = distinctSets(sets)
 	}
-	if !single && (len(sets) > 1 || len(sets[0]) < len(g.keys)) {
+	if g.hasSets && (len(sets) > 1 || len(sets[0]) < len(g.keys)) {
 		g.sets = sets
 	}
 	return g, nil
@@ -245,7 +246,7 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return nil, errorf(sqlstate.UndefinedFunction, e.Position(), "could not identify an equality operator for type %s", x.Type().Plain())
 	}
 	var keys []int
-	if g.byOutput != nil {
+	if g.hasSets {
 		keys = append(keys, g.outputKey(x, output))
 	} else if row, ok := x.(*expr.RowExpr); ok {
 		for _, f := range row.Fields {
@@ -384,7 +385,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 	}
 	// A key by which rows are sorted stands for the grouping key, even if it is a constant.
 	rewriteKey := func(x expr.Expr) expr.Expr {
-		if x != nil && g.byOutput != nil {
+		if x != nil && g.hasSets {
 			if key, ok := g.byKey[expr.Key(x)]; ok {
 				return b.md.Ref(key.column)
 			}
@@ -444,7 +445,7 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 func (g *grouping) rewrite(e expr.Expr) (expr.Expr, error) {
 	b := g.b
 	if key, ok := g.byKey[expr.Key(e)]; ok {
-		if g.byOutput != nil && isConstantKey(e) {
+		if g.hasSets && isConstantKey(e) {
 			return e, nil // a grouping set that omits a constant does not change its other uses
 		}
 		return b.md.Ref(key.column), nil

@@ -9,25 +9,31 @@ import (
 
 // sortRecursive returns the queries of a WITH RECURSIVE clause in an order in which each query follows those that it reads. The
 // map has the queries that read themselves. Like PostgreSQL, sortRecursive looks only at the syntax.
-func sortRecursive(w *ast.With) ([]*ast.CTE, map[*ast.CTE]bool, error) {
+func (b *binder) sortRecursive(w *ast.With) ([]*ast.CTE, map[*ast.CTE]bool, error) {
 	recursive := map[*ast.CTE]bool{}
 	reads := map[*ast.CTE]map[*ast.CTE]bool{}
+	byName := map[string]*ast.CTE{}
+	for _, c := range w.CTEs {
+		byName[c.Name] = c
+	}
 	for _, c := range w.CTEs {
 		reads[c] = map[*ast.CTE]bool{}
 		refs := references{found: func(ref *ast.TableRef, _ string) {
-			i := slices.IndexFunc(w.CTEs, func(to *ast.CTE) bool { return to.Name == ref.Name.Name })
-			switch {
-			case i < 0:
-			case w.CTEs[i] == c:
+			switch to := byName[ref.Name.Name]; to {
+			case nil:
+			case c:
 				recursive[c] = true
 			default:
-				reads[c][w.CTEs[i]] = true
+				reads[c][to] = true
 			}
 		}}
 		refs.walk(c.Statement)
 	}
 	order := slices.Clone(w.CTEs)
 	for i := range order {
+		if err := b.pc.Eval.Step(len(order) - i); err != nil {
+			return nil, nil, err
+		}
 		j := i + slices.IndexFunc(order[i:], func(c *ast.CTE) bool { return len(reads[c]) == 0 })
 		if j < i {
 			return nil, nil, errorf(sqlstate.FeatureNotSupported, order[i].Pos, "mutual recursion between WITH items is not implemented")

@@ -640,7 +640,11 @@ func (b *binder) checkUnusedWindows(defs []*ast.Window) error {
 		if slices.ContainsFunc(b.level.windows, func(u windowUse) bool { return u.spec.pos == def.Pos }) {
 			continue
 		}
-		if _, err := b.window(def); err != nil {
+		spec, err := b.window(def)
+		if err != nil {
+			return err
+		}
+		if err := b.frame(spec, &plan.WindowItem{}); err != nil {
 			return err
 		}
 	}

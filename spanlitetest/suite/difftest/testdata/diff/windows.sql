@@ -57,3 +57,8 @@ select rank() over w window w as (order by (select rank() over w));
 select rank() over (u) window w as (), v as (w), u as (v order by 1);
 select rank() over w window w as (), w as ();
 select rank() over w window w as (), unused as (order by missing);
+
+-- The frame of an unused window is checked, too.
+select 1 window w as (rows missing preceding);
+select 1 window w as (groups 1 preceding);
+select 1 window w as (order by 1 rows 1 preceding);
