@@ -1,6 +1,7 @@
 package write
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -189,8 +190,11 @@ func (p *pipeline) leave(c *change) (leaves bool, err error) {
 	if stays, err := w.belongs(c.row); stays || err != nil {
 		return false, err
 	}
-	if err = p.load(c, run.All); err == nil && p.router != nil {
+	switch err = p.load(c, run.All); {
+	case err == nil && p.router != nil:
 		top, err = p.router()
+	case err != nil && sqlstate.CodeOf(err) == sqlstate.TriggeredDataChange: // PostgreSQL notices the change only in the delete
+		err = cmp.Or(p.checkOldForTriggers(w.t, c.key, catalog.TriggerDelete), errAlreadyModified("deleted"))
 	}
 	if err != nil {
 		return false, err

@@ -45,3 +45,15 @@ create trigger remove_next before update or delete on large_notes for each row e
 merge into large_notes using generate_series(1, 2) g on id = g when matched then update set n = n + 1;
 merge into large_notes using generate_series(1, 2) g on id = g when matched then delete;
 delete from large_notes;
+
+-- So is the error for a row that moves to another partition.
+create table moved_notes (id int primary key, note text) partition by range (id);
+create table moved_low partition of moved_notes for values from (0) to (10);
+create table moved_high partition of moved_notes for values from (10) to (20);
+insert into moved_notes select g, repeat('n', 100000) from generate_series(1, 2) g;
+create function remove_other(kept int) returns int language sql as 'delete from moved_notes where id = 3 - kept; select 10';
+update moved_notes set id = id + remove_other(id);
+merge into moved_notes using generate_series(1, 2) g on id = g when matched then update set id = id + remove_other(id);
+create function allow() returns trigger language plpgsql as 'begin return old; end';
+create trigger allow before delete on moved_notes for each row execute function allow();
+update moved_notes set id = id + remove_other(id);
