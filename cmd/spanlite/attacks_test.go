@@ -612,6 +612,13 @@ func joinTokens(t *testing.T, v *victim) {
 	defer admin.Close()
 	_, err = admin.Nodes(v.ctx)
 	require.NoError(t, err, "the certificate is one of a node")
+
+	token, err = admin.JoinToken(v.ctx)
+	require.NoError(t, err)
+	require.Eventually(t, func() bool {
+		audit, err := os.ReadFile(v.auditFile)
+		return err == nil && strings.Contains(string(audit), "node join-token") && !strings.Contains(string(audit), token)
+	}, time.Minute, 10*time.Millisecond, "the audit log has the command, but not the token")
 }
 
 // newVictimsCA returns a text that looks like the join token of another certificate authority.

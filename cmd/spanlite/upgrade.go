@@ -48,8 +48,8 @@ func newUpgradeFinalize(a *admin) *cobra.Command {
 		Use:   "finalize",
 		Short: "Turn on the features of the new release, for good",
 		Long: `Raise the cluster version to that of the new release. This turns on its features. No node
-can go back to the earlier release afterwards. The command is refused unless all nodes
-run the new release.`,
+can go back to the earlier release afterwards. If the release has a new format, the command
+is refused unless all nodes run it. It returns when all nodes have answered.`,
 		Args: noArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return a.change(func(ctx context.Context, c *server.AdminClient) (string, error) {
