@@ -382,8 +382,6 @@ type Values struct {
 	Log             Log
 	AutoExplain     AutoExplain
 	ApplicationName string
-	// Untracked means that pg_stat_statements does not count the session's statements.
-	Untracked bool
 	// ClientCheckInterval is the interval at which the connection is checked while a statement runs.
 	ClientCheckInterval time.Duration
 	ClientMinMessages   string
