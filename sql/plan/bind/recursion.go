@@ -3,13 +3,14 @@ package bind
 import (
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // sortRecursive returns the queries of a WITH RECURSIVE clause in an order in which each query follows those that it reads. The
 // map has the queries that read themselves. Like PostgreSQL, sortRecursive looks only at the syntax.
-func (b *binder) sortRecursive(w *ast.With) ([]*ast.CTE, map[*ast.CTE]bool, error) {
+func sortRecursive(ec *expr.EvalContext, w *ast.With) ([]*ast.CTE, map[*ast.CTE]bool, error) {
 	recursive := map[*ast.CTE]bool{}
 	reads := map[*ast.CTE]map[*ast.CTE]bool{}
 	byName := map[string]*ast.CTE{}
@@ -31,7 +32,7 @@ func (b *binder) sortRecursive(w *ast.With) ([]*ast.CTE, map[*ast.CTE]bool, erro
 	}
 	order := slices.Clone(w.CTEs)
 	for i := range order {
-		if err := b.pc.Eval.Step(len(order) - i); err != nil {
+		if err := ec.Step(len(order) - i); err != nil {
 			return nil, nil, err
 		}
 		j := i + slices.IndexFunc(order[i:], func(c *ast.CTE) bool { return len(reads[c]) == 0 })

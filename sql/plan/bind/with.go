@@ -56,7 +56,7 @@ func (b *binder) with(w *ast.With) error {
 	order, recursive := w.CTEs, map[*ast.CTE]bool(nil)
 	if w.Recursive {
 		var err error
-		if order, recursive, err = b.sortRecursive(w); err != nil {
+		if order, recursive, err = sortRecursive(b.pc.Eval, w); err != nil {
 			return err
 		}
 	}
