@@ -105,8 +105,8 @@ var (
 	repeatedState = regexp.MustCompile(`(?is)^\s*(set|reset|deallocate|discard|prepare \S+ ?(\(.*)? as)\b[^;]*$`)
 	// transactionState matches those of them that last only for a transaction.
 	transactionState = regexp.MustCompile(`(?i)^\s*set (local|transaction|constraints)\b`)
-	// ownState matches statements that may leave other state in a session.
-	ownState = regexp.MustCompile(`(?i)\b(temp|temporary|pg_temp|with hold|listen|set_config|set_limit|setseed|pg_\w*advisory\w+|cache \d+|load)\b|[;'$]\s*(begin\s+)?(set|prepare) `)
+	// ownState matches statements that may leave other state in a session. SET LOCAL defines a custom setting for good.
+	ownState = regexp.MustCompile(`(?i)\b(temp|temporary|pg_temp|with hold|listen|set_config|set_limit|setseed|pg_\w*advisory\w+|cache \d+|load)\b|[;'$]\s*(begin\s+)?(set|prepare) |\bset local \w+\.`)
 	// readsState matches statements that depend on everything that their session or node has done.
 	readsState = regexp.MustCompile(`(?i)\b(currval|lastval|pg_prepared_statements|pg_stat_\w+)\b`)
 )
