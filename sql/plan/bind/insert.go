@@ -625,7 +625,18 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		if where, err = b.conditionIn(inIndexPred, oc.Where, "WHERE"); err != nil {
 			return nil, err
 		}
-		where, _, _ = expr.Fold(b.pc.Eval, where)
+		if where, _, err = expr.Fold(b.pc.Eval, where); err != nil {
+			return nil, err
+		}
+	}
+	preds := slices.Clone(ins.IndexPreds)
+	for i := range preds {
+		if preds[i] == nil {
+			continue
+		}
+		if preds[i], _, err = expr.Fold(b.pc.Eval, preds[i]); err != nil {
+			return nil, err
+		}
 	}
 	var out []*catalog.Index
 	match := func(x *catalog.Index, i int) {
@@ -633,11 +644,9 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		if !x.Unique && !x.Deferrable || x.Excludes() || !catalog.IndexValid(b.cat.Table, t, x) {
 			return
 		}
-		if i >= 0 && ins.IndexPreds[i] != nil {
-			if pred, _, _ := expr.Fold(b.pc.Eval, ins.IndexPreds[i]); where == nil || !plan.Implies(where, pred) {
-				b.md.NeedsParams = b.md.NeedsParams || plan.Contains(where, plan.Is[*expr.Param])
-				return
-			}
+		if i >= 0 && preds[i] != nil && (where == nil || !plan.Implies(where, preds[i])) {
+			b.md.NeedsParams = b.md.NeedsParams || plan.Contains(where, plan.Is[*expr.Param])
+			return
 		}
 		for j, ic := range x.Columns {
 			if ic.Num == 0 {

@@ -14,6 +14,8 @@ select code_of('select endless()');
 select code_of('select 1 where endless() = 1');
 create function endless_loop() returns int language plpgsql immutable as 'begin return endless_loop() + 1; end';
 select code_of('select endless_loop()');
+create table arbitrated (id int primary key);
+select code_of('insert into arbitrated values (1) on conflict (id) where endless() = 1 do nothing');
 
 -- A call that constants make irrelevant does not fail.
 select case when false then endless() else 1 end, coalesce(2, endless());
