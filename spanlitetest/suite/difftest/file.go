@@ -15,7 +15,7 @@ import (
 //	-- @differs why              the answers to the next statement are meant to differ
 //	-- @direct why               the next query differs in one of the other ways (ways_test.go), so it runs in none
 //	-- @optimized why            the next statement depends on its plan, so it uses the fast paths in all runs
-//	-- @local why                the next statement has one answer, or is fast enough, only on a single node, so a cluster skips it
+//	-- @local why                the next query has one answer only on a single node, so it does not run in a cluster
 //	-- @separate why             PostgreSQL runs the whole file once for each variant (files_test.go), because its answers depend
 //	                             on the protocol, or because the repetition of a query changes later answers
 //

@@ -31,6 +31,7 @@ func bookRooms(t *testing.T, typ, format string) {
 	var wishes atomic.Int64
 	for client := range 6 {
 		conn := connect(ctx, t, config)
+		require.NoError(t, exec(ctx, conn, "set debug_parallel_query = on")) // batches then share their checks on any node
 		rng := rand.New(rand.NewPCG(1, uint64(client)))
 		g.Go(func() error {
 			between := func() string { from := rng.IntN(9); return fmt.Sprintf(format, from, from+1+rng.IntN(8)) }
@@ -43,6 +44,8 @@ func bookRooms(t *testing.T, typ, format string) {
 						sql += fmt.Sprintf("delete from booking where room = %d and during && %s;", room, between())
 					case 1:
 						sql += fmt.Sprintf("update booking set during = %s where id = (select min(id) from booking where room = %d);", between(), room)
+					case 2, 3: // a batch, whose second row has a room of its own
+						sql += fmt.Sprintf("insert into booking (room, during) values (%d, %s), (%d, %[2]s);", room, between(), -1-rng.Int32N(1<<30))
 					default:
 						sql += fmt.Sprintf("insert into booking (room, during) values (%d, %s);", room, between())
 					}

@@ -29,6 +29,9 @@ const roundTripSchema = `
 	CREATE TABLE audit (id serial PRIMARY KEY, what int);
 	CREATE TABLE member (team int, person int, PRIMARY KEY (team, person));
 	INSERT INTO member SELECT g % 20, g FROM generate_series(1, 4000) g;
+	CREATE EXTENSION btree_gist;
+	CREATE TABLE booking (id int PRIMARY KEY, room int, during int4range, EXCLUDE USING gist (room WITH =, during WITH &&));
+	INSERT INTO booking SELECT -g, g, '[0,1)' FROM generate_series(0, 6) g;
 	CREATE INDEX ON child (parent);
 	CREATE INDEX ON grandchild (child);
 	CREATE INDEX ON player (team);
@@ -69,6 +72,7 @@ var roundTripCases = []struct {
 	{"INSERT of 100 rows with two foreign and two unique keys", "INSERT INTO sale SELECT g, g, g, g FROM $rows", 3, 3},
 	{"INSERT of 1 row with one foreign key", "INSERT INTO child VALUES (#, 20)", 3, 3},
 	{"INSERT of 100 rows that refer to a secondary key", "INSERT INTO letter SELECT g, 'a' || g FROM $rows", 5, 4},
+	{"INSERT of 100 rows with an exclusion constraint", "INSERT INTO booking SELECT g, g % 7, int4range(g, g + 1) FROM $rows", 6, 6},
 	{"100 new rows ON CONFLICT", "INSERT INTO plain SELECT -g, 0 FROM $rows ON CONFLICT DO NOTHING", 3, 3},
 	{"100 skipped rows", "INSERT INTO plain SELECT g, 0 FROM $rows ON CONFLICT DO NOTHING", 1, 1},
 	{"100 updated rows ON CONFLICT", "INSERT INTO plain SELECT g, 0 FROM $rows ON CONFLICT (id) DO UPDATE SET v = 1", 3, 3},

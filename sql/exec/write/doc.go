@@ -27,7 +27,8 @@
 //
 // Otherwise, changes wait in a queue, so that one round locks and reads their unique keys. Most inserts leave even this to the
 // transaction (newkeys.go). The checks of foreign keys form batches (fkcheck.go). ON CONFLICT and the actions of foreign keys lock their
-// keys in advance (prefetch.go, fkahead.go), without waiting for a row. So they wait in the same order as in PostgreSQL.
+// keys in advance (prefetch.go, fkahead.go), without waiting for a row. So they wait in the same order as in PostgreSQL. New rows
+// also share the search for their exclusion constraints (exclusionbatch.go).
 //
 // # Not done here
 //

@@ -28,7 +28,7 @@ import (
 // has replaced it.
 func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
 	values, err := w.newlyExcluding(i, old, row)
-	if values == nil || err != nil {
+	if values == nil || err != nil || q.proven && !w.t.Indexes[i].Deferrable {
 		return err
 	}
 	u := uniqueCheck{turn: q.r.turn, w: w.plan, index: i, row: run.CloneRow(row)}

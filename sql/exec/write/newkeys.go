@@ -150,7 +150,12 @@ func (r *State) mayLeaveClaims() bool {
 			return false
 		}
 	}
-	table := keys.TablePrefix(nil, uint32(n.Table.ID))
+	return r.remote(n.Table)
+}
+
+// remote reports whether the reads of a table may need round trips.
+func (r *State) remote(t *catalog.Table) bool {
+	table := keys.TablePrefix(nil, uint32(t.ID))
 	return r.ForceParallel || !r.Txn.Local(table, keys.PrefixEnd(table))
 }
 

@@ -76,7 +76,7 @@ func (p *pipeline) apply(c change) (ok bool, err error) {
 	}
 	// COPY can repeat an execution after ErrPartitionChanged only if it has routed all rows before it writes the first.
 	routesFirst := p.r.Load != nil && p.parts != nil
-	waits := p.batches && (len(p.queue) > 0 || len(c.newKeys) > 0 || c.needsKeyLock() || routesFirst)
+	waits := p.batches && (len(p.queue) > 0 || len(c.newKeys) > 0 || c.needsKeyLock() || routesFirst || p.r.mayProve(&c))
 	if waits && c.input != nil { // an INSERT flushes the queue while its values are valid
 		p.queuedBytes += c.copyValues()
 	}
@@ -189,6 +189,10 @@ func (p *pipeline) flush() (err error) {
 // writeAll checks the keys of prepared changes together, and writes the changes in order.
 func (p *pipeline) writeAll(changes []change) error {
 	ledger, err := p.r.lockKeys(changes)
+	if q := &p.r.constraints; err == nil {
+		q.proven, err = p.r.conflictFree(changes)
+		defer func() { q.proven = false }()
+	}
 	for i := 0; i < len(changes) && err == nil; i++ {
 		c := &changes[i]
 		if k := ledger.firstTaken(c); k != nil {

@@ -54,10 +54,8 @@ insert into odd2 values ('[1,5)', 1), ('[5,9)', 1), ('[1,5)', 2);
 insert into odd2 values ('[3,4)', 1);
 select c.relname, pg_get_indexdef(c.oid), pg_get_indexdef(c.oid, 1, false), x.indkey, k.conkey, k.conexclop::regoperator[]::text, pg_get_constraintdef(k.oid), (select array_agg(attname order by attnum) from pg_attribute where attrelid = c.oid)
   from pg_index x join pg_class c on c.oid = indexrelid join pg_constraint k on conindid = c.oid where indrelid in ('odd'::regclass, 'odd2'::regclass) order by 1;
-insert into odd select int4range(i, i + 1), i % 7 + 10 from generate_series(1, 200) i;
 -- a long one, which would take minutes if each row were held against all others
--- @local each row needs several round trips (docs/known-faults.md)
-insert into odd select int4range(i, i + 1), i % 7 + 10 from generate_series(201, 5200) i;
+insert into odd select int4range(i, i + 1), i % 7 + 10 from generate_series(1, 5000) i;
 create table odd3 as select * from odd;
 alter table odd3 add exclude using gist (during with &&, room with =);
 insert into odd3 values ('[6,9)', 13);
