@@ -16,6 +16,10 @@ create function endless_loop() returns int language plpgsql immutable as 'begin 
 select code_of('select endless_loop()');
 create table arbitrated (id int primary key);
 select code_of('insert into arbitrated values (1) on conflict (id) where endless() = 1 do nothing');
+create function soon_endless() returns int language sql immutable as 'select 1';
+create unique index on arbitrated (id) where soon_endless() = 1;
+create or replace function soon_endless() returns int language sql immutable return soon_endless();
+select code_of('insert into arbitrated select 1 where false on conflict (id) do nothing');
 
 -- A call that constants make irrelevant does not fail.
 select case when false then endless() else 1 end, coalesce(2, endless());
