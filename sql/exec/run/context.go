@@ -60,7 +60,8 @@ type FastPaths struct {
 	// Workers is the maximum number of extra goroutines that read for the statement. Each sort may use the same number.
 	Workers int
 	// ForceParallel starts these goroutines even for few rows, and if no processor is idle. It also treats local tables as
-	// remote ones, which makes dry runs of correlated queries and postpones the checks of triggers. It is for tests.
+	// remote ones, which makes dry runs of correlated queries, postpones the checks of triggers, and batches those of exclusion
+	// constraints. It is for tests.
 	ForceParallel bool
 }
 

@@ -2,6 +2,7 @@ package write
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -22,13 +23,14 @@ import (
 //
 // rowenc.Codec.ExclusionSpans returns the spans to search. As in PostgreSQL, the search follows the write of each row. So the
 // changes are valid in the order of the journal, and a subscriber can apply them one by one. A deferrable constraint, which a
-// subscriber does not check, waits for the end of the statement or the transaction.
+// subscriber does not check, waits for the end of the statement or the transaction. A batch of new rows may replace its
+// searches by a common one (exclusionbatch.go).
 
 // exclude checks the exclusion constraint of index i for a row that has been written, or queues the check. If old is not nil, the row
 // has replaced it.
 func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
 	values, err := w.newlyExcluding(i, old, row)
-	if values == nil || err != nil || q.proven && !w.t.Indexes[i].Deferrable {
+	if values == nil || err != nil || q.exclusionsProven && !w.t.Indexes[i].Deferrable {
 		return err
 	}
 	u := uniqueCheck{turn: q.r.turn, w: w.plan, index: i, row: run.CloneRow(row)}
@@ -133,33 +135,57 @@ func (q *constraintQueue) checkSuccessor(u uniqueCheck, values []types.Datum) er
 		return err
 	}
 	spans[at].Start = u.subject
-	return q.r.eachInSpan(q.r.WithWrites().View, spans[at], txn.ForUpdate, func(key, value []byte) (more bool, err error) {
-		if q.queuedFor(key) > 0 {
-			return false, nil
-		}
-		if u.row, err = w.rowOfEntry(u.of(), key, value); u.row == nil || err != nil {
+	queued := func(key []byte) bool { return q.queuedFor(key) > 0 }
+	return w.eachRow(u.of(), spans[at], queued, func(key []byte, row types.Row) (more bool, err error) {
+		if values, err = w.keyValues(u.index, row, nil); err != nil {
 			return false, err
 		}
-		if values, err = w.keyValues(u.index, u.row, nil); err != nil {
-			return false, err
-		}
-		u.subject = key
+		u.subject, u.row = key, row
 		return false, q.refuseConflict(u, values)
 	})
 }
 
-// rowOfEntry returns the row of an index entry, with the values that the index uses. It returns nil if the row is gone.
-func (w *writer) rowOfEntry(x *catalog.Index, key, value []byte) (types.Row, error) {
-	rowKey, err := w.codec.RowKeyOfEntry(nil, x, key, value)
-	if err != nil {
-		return nil, err
+// eachRow calls fn for the entries of index x in a span that are not ignored, until fn returns false. The rows have the values that x uses.
+//
+// A writer locks only its row, and changes the entries when it commits. So eachRow must not wait for a row while it has locked
+// entries. It releases them first, and repeats the search after the wait.
+func (w *writer) eachRow(x *catalog.Index, span rowenc.ExclusionSpan, ignored func(key []byte) bool,
+	fn func(key []byte, row types.Row) (more bool, err error)) error {
+	t := w.r.WithWrites()
+	for {
+		var locked []byte
+		before := t.Meta().Seq
+		err := w.r.eachInSpan(t.View, span, txn.ForUpdate, func(key, value []byte) (bool, error) {
+			if ignored(key) {
+				return true, nil
+			}
+			rowKey, err := w.codec.RowKeyOfEntry(nil, x, key, value)
+			if err != nil {
+				return false, err
+			}
+			stored, ok, err := t.Get(w.r.Ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare, Wait: kv.WaitError})
+			if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken {
+				locked = rowKey
+				return false, nil
+			} else if !ok || err != nil {
+				return true, err
+			}
+			row := make(types.Row, len(w.t.Columns))
+			if err := w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored), x.Uses); err != nil {
+				return false, err
+			}
+			return fn(key, row)
+		})
+		if locked == nil || err != nil {
+			return err
+		}
+		if err := t.UnlockSince(w.r.Ctx, before); err != nil {
+			return err
+		}
+		if _, _, err := t.Get(w.r.Ctx, locked, txn.Locking{Strength: kv.LockKeyShare}); err != nil {
+			return err
+		}
 	}
-	stored, ok, err := w.r.WithWrites().Get(w.r.Ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare})
-	if !ok || err != nil {
-		return nil, err
-	}
-	row := make(types.Row, len(w.t.Columns))
-	return row, w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored), x.Uses)
 }
 
 // conflicting returns a row that conflicts with the given values, or nil if there is none. It skips the entries whose keys are ignored.
@@ -194,32 +220,21 @@ func (w *writer) overlapping(i int, values []types.Datum, ignored func(key []byt
 
 // conflictIn returns the first row in some spans of index i that conflicts with the values.
 func (w *writer) conflictIn(spans []rowenc.ExclusionSpan, i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
-	x := &w.t.Indexes[i]
-	test := func(key, value []byte) (types.Row, error) {
-		if ignored(key) {
-			return nil, nil
-		}
-		row, err := w.rowOfEntry(x, key, value)
-		if row == nil || err != nil {
-			return nil, err
-		}
-		other, err := w.keyValues(i, row, nil)
-		if err != nil {
-			return nil, err
-		}
-		if ok, err := w.plan.Exclusions[i].Conflict(w.r.Eval, values, other); !ok {
-			return nil, err
-		}
-		return row, nil
-	}
 	for _, span := range spans {
-		var other types.Row
-		err := w.r.eachInSpan(w.r.WithWrites().View, span, txn.ForUpdate, func(key, value []byte) (more bool, err error) {
-			other, err = test(key, value)
-			return other == nil, err
+		var found types.Row
+		err := w.eachRow(&w.t.Indexes[i], span, ignored, func(_ []byte, row types.Row) (more bool, err error) {
+			other, err := w.keyValues(i, row, nil)
+			if err != nil {
+				return false, err
+			}
+			conflict, err := w.plan.Exclusions[i].Conflict(w.r.Eval, values, other)
+			if conflict {
+				found = row
+			}
+			return !conflict, err
 		})
-		if other != nil || err != nil {
-			return other, err
+		if found != nil || err != nil {
+			return found, err
 		}
 	}
 	return nil, nil

@@ -14,13 +14,13 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// The check of an exclusion constraint needs several round trips for each row. So before the pipeline writes a batch of new rows to
-// another node, it tries to prove in four rounds that none of them conflicts. The rows then skip their checks. If the proof fails,
-// each row is checked as usual, so the errors and their order stay the same.
+// The check of an exclusion constraint needs several round trips for each row. So before the pipeline writes a batch of new rows to a
+// remote table, it tries to prove in four round trips that none of them conflicts. The rows then skip their checks. If the proof fails,
+// it releases its locks, and each row is checked as usual. So the errors and the waits keep the order of the rows.
 //
 // The proof first takes the locks that the checks would take, without waiting. It then reads the newest entries around the new rows.
-// These reads need no locks: the earlier holders of the locks have ended, and later writers must wait and will find the new rows. Other
-// transactions can only remove entries. A SERIALIZABLE transaction cannot read beyond its snapshot, so it checks each row.
+// These reads need no locks: the earlier holders of the locks have ended, and later writers must wait and will find the new rows. While
+// the locks are held, other transactions can only remove entries.
 
 // candidate is a new row with the values that the exclusion constraint of an index compares.
 type candidate struct {
@@ -35,32 +35,98 @@ func (c *candidate) conflicts(other []types.Datum) (bool, error) {
 	return c.w.plan.Exclusions[c.index].Conflict(c.w.r.Eval, c.values, other)
 }
 
-// mayProve reports whether a change may be part of a batch for conflictFree.
+// mayProve reports whether a change may be part of a batch for conflictFree. A function that writes could add a conflicting row after
+// the proof. A SERIALIZABLE transaction cannot read beyond its snapshot.
 func (r *State) mayProve(c *change) bool {
-	return c.from == nil && c.to.w.excludes && r.Batches && !r.Plan.Traits.Any(expr.MayWrite) &&
+	return c.from == nil && c.to.w.excludes && !c.to.w.incomplete && r.Batches && !r.Plan.Traits.Any(expr.MayWrite) &&
 		r.Txn.Isolation() != kv.Serializable && r.remote(c.to.w.t)
 }
 
-// conflictFree reports whether changes certainly satisfy all exclusion constraints that are not deferrable. It may leave locks.
+// conflictFree reports whether changes certainly satisfy all exclusion constraints that are not deferrable. If so, it has their locks.
 func (r *State) conflictFree(changes []change) (bool, error) {
 	if len(changes) < 2 || slices.ContainsFunc(changes, func(c change) bool { return !r.mayProve(&c) }) {
 		return false, nil
 	}
-	all, ok, err := candidates(changes)
-	if err != nil && r.survives(err) {
-		return false, nil // the row reports the error in its turn
-	} else if !ok || err != nil {
+	all, err := candidates(changes)
+	if err != nil {
+		return false, r.unlessRepeated(err)
+	}
+	locks, conflict, err := conflictAmong(all)
+	if conflict || len(locks) == 0 || err != nil {
+		return false, r.unlessRepeated(err)
+	}
+	t := r.WithWrites()
+	if err := t.From.ReadKeys(r.Ctx, t.At, locks, txn.KeyOptions{Try: true}); err == txn.ErrContended {
+		return false, nil
+	} else if err != nil {
 		return false, err
 	}
-	if ok, err := r.lockCompatible(all); !ok || err != nil {
+	if conflict, err = r.mayConflictWithStored(all); !conflict && err == nil {
+		return true, nil
+	}
+	if err := r.unlessRepeated(err); err != nil {
 		return false, err
 	}
+	return false, t.UnlockReads(r.Ctx, locks)
+}
+
+// unlessRepeated drops an error that the check of a single row will report in its turn.
+func (r *State) unlessRepeated(err error) error {
+	if r.survives(err) {
+		return nil
+	}
+	return err
+}
+
+// candidates returns the values that new rows have for their immediate constraints.
+func candidates(changes []change) (all []candidate, err error) {
+	for i := range changes {
+		w := changes[i].to.w
+		for j := range w.t.Indexes {
+			if x := &w.t.Indexes[j]; !x.Excludes() || x.Deferrable {
+				continue
+			}
+			if values, err := w.excluding(j, changes[i].row); err != nil {
+				return nil, err
+			} else if values != nil {
+				all = append(all, candidate{w, j, values})
+			}
+		}
+	}
+	return all, nil
+}
+
+// conflictAmong compares the candidates that need the same lock. If none conflict, it returns the reads that take the locks.
+func conflictAmong(all []candidate) (locks []txn.Read, conflict bool, err error) {
+	byLock := map[string][]*candidate{}
+	for i := range all {
+		c := &all[i]
+		key, err := c.w.codec.ExclusionLock(c.of(), c.values)
+		if err != nil {
+			return nil, false, err
+		}
+		earlier := byLock[string(key)]
+		if earlier == nil {
+			locks = append(locks, txn.Read{Key: key, Lock: txn.ForUpdate, NoValue: true})
+		}
+		for _, other := range earlier {
+			if conflict, err := c.conflicts(other.values); conflict || err != nil {
+				return nil, conflict, err
+			}
+		}
+		byLock[string(key)] = append(earlier, c)
+	}
+	return locks, false, nil
+}
+
+// mayConflictWithStored searches the existing rows. The caller must hold the locks of the candidates.
+func (r *State) mayConflictWithStored(all []candidate) (bool, error) {
 	var before, after neighbourSearch
 	for i := range all {
 		c := &all[i]
 		spans, err := c.w.codec.ExclusionSpans(c.of(), c.values)
 		if err != nil {
-			return false, err
+			return true, err
 		}
 		for _, s := range spans {
 			if s.Last {
@@ -76,59 +142,9 @@ func (r *State) conflictFree(changes []change) (bool, error) {
 		found, ok, err = before.run(r, newest, true, found)
 	}
 	if !ok {
-		return false, err
+		return true, err
 	}
-	return r.compatibleWith(newest, found)
-}
-
-// candidates returns the values that new rows have for their immediate constraints. ok is false if an index is incomplete.
-func candidates(changes []change) (all []candidate, ok bool, err error) {
-	for i := range changes {
-		w := changes[i].to.w
-		if w.incomplete {
-			return nil, false, nil
-		}
-		for j := range w.t.Indexes {
-			if x := &w.t.Indexes[j]; !x.Excludes() || x.Deferrable {
-				continue
-			}
-			if values, err := w.excluding(j, changes[i].row); err != nil {
-				return nil, false, err
-			} else if values != nil {
-				all = append(all, candidate{w, j, values})
-			}
-		}
-	}
-	return all, len(all) > 0, nil
-}
-
-// lockCompatible takes the locks of the candidates. It returns false if two of them conflict, or if it would have to wait.
-func (r *State) lockCompatible(all []candidate) (bool, error) {
-	var reads []txn.Read
-	byLock := map[string][]*candidate{}
-	for i := range all {
-		c := &all[i]
-		key, err := c.w.codec.ExclusionLock(c.of(), c.values)
-		if err != nil {
-			return false, err
-		}
-		earlier := byLock[string(key)]
-		if earlier == nil {
-			reads = append(reads, txn.Read{Key: key, Lock: txn.ForUpdate, NoValue: true})
-		}
-		for _, other := range earlier {
-			if conflict, err := c.conflicts(other.values); conflict || err != nil {
-				return false, err
-			}
-		}
-		byLock[string(key)] = append(earlier, c)
-	}
-	t := r.WithWrites()
-	err := t.From.ReadKeys(r.Ctx, t.At, reads, txn.KeyOptions{Try: true})
-	if err == txn.ErrContended {
-		return false, nil
-	}
-	return err == nil, err
+	return r.neighboursMayConflict(newest, found)
 }
 
 // neighbourSearch has the spans to read in one direction.
@@ -140,7 +156,7 @@ type neighbourSearch struct {
 
 // neighbour is an existing row that may conflict with a candidate.
 type neighbour struct {
-	of     *candidate
+	owner  *candidate
 	rowKey []byte
 }
 
@@ -176,9 +192,9 @@ func (n *neighbourSearch) run(r *State, t run.Txn, reverse bool, found []neighbo
 	return found, true, nil
 }
 
-// compatibleWith reports whether no neighbour conflicts with its candidate. A neighbour may have gone since the search. The entries
-// beyond it were disjoint from it, so they still cannot reach the candidate.
-func (r *State) compatibleWith(t run.Txn, found []neighbour) (bool, error) {
+// neighboursMayConflict tests the rows of the neighbours. An uncertain read moves the timestamp of t, so a neighbour may have gone
+// since the search. The entries beyond it were disjoint from it, so they still cannot reach the candidate.
+func (r *State) neighboursMayConflict(t run.Txn, found []neighbour) (bool, error) {
 	ks := make([][]byte, len(found))
 	for i, n := range found {
 		ks[i] = n.rowKey
@@ -190,12 +206,12 @@ func (r *State) compatibleWith(t run.Txn, found []neighbour) (bool, error) {
 		}
 		return err
 	})
-	return !doubt && err == nil, err
+	return doubt, err
 }
 
 // mayConflict tests the stored row of a neighbour. It gives up at a large value, which it could load only under a lock.
 func (n neighbour) mayConflict(stored []byte) (bool, error) {
-	c, t := n.of, n.of.w.t
+	c, t := n.owner, n.owner.w.t
 	row := make(types.Row, len(t.Columns))
 	if err := c.w.codec.DecodeRow(row, n.rowKey, stored); err != nil {
 		return false, err

@@ -32,8 +32,8 @@ type constraintQueue struct {
 	checks  []fkCheck
 	actions []fkAction
 	uniques []uniqueCheck
-	// proven is set while the pipeline writes a batch that conflictFree has accepted.
-	proven bool
+	// exclusionsProven is set while the pipeline writes a batch that conflictFree has accepted.
+	exclusionsProven bool
 	// subjects counts the uniques by subject. It is nil until queuedFor needs it.
 	subjects map[string]int
 	// due is the argument of the running checkReferencesUpTo. early has the checks of its batch that have failed before their turn.

@@ -190,8 +190,8 @@ func (p *pipeline) flush() (err error) {
 func (p *pipeline) writeAll(changes []change) error {
 	ledger, err := p.r.lockKeys(changes)
 	if q := &p.r.constraints; err == nil {
-		q.proven, err = p.r.conflictFree(changes)
-		defer func() { q.proven = false }()
+		q.exclusionsProven, err = p.r.conflictFree(changes)
+		defer func() { q.exclusionsProven = false }()
 	}
 	for i := 0; i < len(changes) && err == nil; i++ {
 		c := &changes[i]

@@ -6,7 +6,7 @@ create table stay (id int primary key, room int, during int4range, note text not
 insert into stay select g, g % 3, int4range(g * 10, g * 10 + 5) from generate_series(1, 600) g;
 insert into stay select -g, g % 3, int4range(g * 10 + 5, g * 10 + 8) from generate_series(1, 600) g;
 
--- A stored row ends in the new one, begins in it, lies in it, or contains it.
+-- A stored row ends in the new one, begins in it, lies in it, or contains it. The last ranges have no bounds.
 insert into stay values (1001, 1, '[1,2)'), (1002, 1, '[17,19)');
 insert into stay values (1001, 1, '[1,2)'), (1002, 1, '[38,41)');
 insert into stay values (1001, 1, '[1,2)'), (1002, 1, '[9,15)');
@@ -24,7 +24,7 @@ insert into stay values (1001, 1, '[1,2)', null), (1002, 1, '[10,11)', '');
 insert into stay values (1001, 1, '[10,11)'), (1, 1, '[1,2)');
 insert into stay values (1, 1, '[1,2)'), (1002, 1, '[10,11)');
 
--- NULL and empty ranges conflict with nothing.
+-- NULL and empty ranges conflict with nothing. These unbounded ranges are free.
 insert into stay values (1001, 1, '(,2)'), (1002, 1, '[5988,)'), (1003, null, '[10,11)'), (1004, 1, 'empty'), (1005, 1, 'empty'), (1006, 8, '(,)');
 
 -- The search sees the earlier changes of the transaction.
@@ -35,6 +35,11 @@ insert into stay values (1011, 1, '[10,12)'), (1012, 1, '[40,45)');
 insert into stay values (1013, 1, '[12,14)'), (1014, 1, '[24,26)');
 rollback;
 select count(*) from stay;
+
+-- MERGE shares the search only if all rows of the batch are new.
+merge into stay using (values (1021, '[2,3)'::int4range), (1022, '[11,12)')) v (id, r) on stay.id = v.id when not matched then insert values (v.id, 1, v.r);
+merge into stay using (values (1, '[2,3)'::int4range), (1022, '[2,4)')) v (id, r) on stay.id = v.id
+  when matched then update set during = v.r when not matched then insert values (v.id, 1, v.r);
 
 -- Expressions, a predicate, and a second constraint that is deferred.
 create table shift (who text, starts int, ends int, code int, active bool default true,
