@@ -147,8 +147,8 @@ func (q *constraintQueue) checkSuccessor(u uniqueCheck, values []types.Datum) er
 
 // eachRow calls fn for the entries of index x in a span that are not ignored, until fn returns false. The rows have the values that x uses.
 //
-// A writer locks only its row, and changes the entries when it commits. So eachRow must not wait for a row while it has locked
-// entries. It releases them first, and repeats the search after the wait.
+// A writer locks only its row, and changes the entries when it commits. So before eachRow waits for a row, it releases the entries
+// that it has locked. It repeats the search after the wait.
 func (w *writer) eachRow(x *catalog.Index, span rowenc.ExclusionSpan, ignored func(key []byte) bool,
 	fn func(key []byte, row types.Row) (more bool, err error)) error {
 	t := w.r.WithWrites()

@@ -55,6 +55,9 @@ func (r *State) conflictFree(changes []change) (bool, error) {
 	if conflict || len(locks) == 0 || err != nil {
 		return false, r.unlessRepeated(err)
 	}
+	if locks, err = r.appendKeyLocks(locks, changes); err != nil {
+		return false, r.unlessRepeated(err)
+	}
 	t := r.WithWrites()
 	if err := t.From.ReadKeys(r.Ctx, t.At, locks, txn.KeyOptions{Try: true}); err == txn.ErrContended {
 		return false, nil
@@ -68,6 +71,21 @@ func (r *State) conflictFree(changes []change) (bool, error) {
 		return false, err
 	}
 	return false, t.UnlockReads(r.Ctx, locks)
+}
+
+// appendKeyLocks adds the unique keys that lockKeys has left to the transaction (newkeys.go). The statement could otherwise wait for the
+// key of one row while it holds the locks of later rows.
+func (r *State) appendKeyLocks(locks []txn.Read, changes []change) ([]txn.Read, error) {
+	for i := 0; i < len(changes) && r.keyCheck != checkFirst; i++ {
+		ks, err := changes[i].to.w.uniqueKeys(nil, changes[i].row, nil)
+		if err != nil {
+			return nil, err
+		}
+		for _, k := range ks {
+			locks = append(locks, txn.Read{Key: k.key, Lock: txn.ForUpdate, NoValue: true})
+		}
+	}
+	return locks, nil
 }
 
 // unlessRepeated drops an error that the check of a single row will report in its turn.

@@ -23,6 +23,7 @@ insert into stay values (1001, 1, '[10,11)', ''), (1002, 1, '[1,2)', null);
 insert into stay values (1001, 1, '[1,2)', null), (1002, 1, '[10,11)', '');
 insert into stay values (1001, 1, '[10,11)'), (1, 1, '[1,2)');
 insert into stay values (1, 1, '[1,2)'), (1002, 1, '[10,11)');
+insert into stay values (1001, 1, '[1,2)'), (1001, 2, '[1,2)');
 
 -- NULL and empty ranges conflict with nothing. These unbounded ranges are free.
 insert into stay values (1001, 1, '(,2)'), (1002, 1, '[5988,)'), (1003, null, '[10,11)'), (1004, 1, 'empty'), (1005, 1, 'empty'), (1006, 8, '(,)');
