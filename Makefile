@@ -29,7 +29,7 @@ TEST = GOGC=400 $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
 
-.PHONY: build help run version release test test-long test-processes test-others lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sim mutations bench evidence clients console generate clean
+.PHONY: build help run version release test test-long test-suites test-processes test-others test-race test-shortened lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sim mutations bench evidence clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -50,7 +50,9 @@ release: build    ## archives, packages, the Helm chart, SBOMs and checksums, in
 test:             ## the tests of each package, and the SQL logic tests; lists those that it leaves to test-long
 	$(TEST) -short -p 4 -parallel 4 -timeout 20m $(if $(filter ./...,$(PKGS)),$(SLOW)) $$($(GO) list $(PKGS) | grep -v $(LONG_SUITES:%=-e /suite/%))
 
-test-long:        ## the other suites: clusters, real processes, PostgreSQL and its clients; and the race detector below SQL
+test-long: test-suites test-race test-shortened ## the next three
+
+test-suites:      ## the long suites: clusters, real processes, PostgreSQL and its clients
 	@$(MAKE) --no-print-directory -j 2 test-processes test-others
 
 # The tests with real processes run one after the other and mostly wait, so they run beside all others.
@@ -59,8 +61,12 @@ test-processes:
 
 test-others:
 	$(TEST) -p 3 -timeout 40m $(patsubst %,./spanlitetest/suite/%/...,$(filter-out crashtest,$(LONG_SUITES)))
-	$(TEST) -p 4 -timeout 20m -run '$(SHORTENED_TESTS)' $(SHORTENED)
+
+test-race:        ## the packages below SQL with the race detector and expensive assertions
 	$(TEST) -race -tags invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
+
+test-shortened:   ## the full forms of the tests that make test shortens
+	$(TEST) -p 4 -timeout 20m -run '$(SHORTENED_TESTS)' $(SHORTENED)
 
 # The cgocall check of vet opens source files in the clone that has filled the build cache, and fails if that clone is gone.
 # The runtime checks the same rule for each call.
