@@ -153,6 +153,8 @@ const (
 	Crowded
 	// Undecided says that a locking OpGet with Header.Early has returned a version that can still be lost.
 	Undecided
+	// Exists says that an OpPut with IfAbsent has found a value.
+	Exists
 )
 
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch
@@ -163,6 +165,7 @@ type Op struct {
 	Commit   bool
 	Lock     LockStrength
 	IfAbsent bool
+	Replaces bool
 	Mode     ScanMode
 	Hints
 
@@ -218,7 +221,6 @@ type Hints struct {
 // Reply has the fields of an Op that are only results.
 type Reply struct {
 	Found    bool
-	Exists   bool
 	Withheld uint32 // result of OpGet
 	Result   int64
 	PushedTS hlc.Timestamp

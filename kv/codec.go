@@ -86,6 +86,7 @@ const (
 	opHistory  // a flag
 	opChanges  // a flag
 	opKeyList
+	opReplaces    // a flag
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -101,7 +102,6 @@ const (
 	resTxnStatus
 	resRecord
 	resUntil
-	resExists
 	resWithheld    // only if an OpGet has MaxBytes
 	resFieldsKnown = 1<<iota - 1
 )
@@ -255,6 +255,9 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.IfAbsent {
 		f |= opIfAbsent
 	}
+	if o.Replaces {
+		f |= opReplaces
+	}
 	f |= scanModes[o.Mode].bit
 	if o.Key != nil {
 		f |= opKey
@@ -374,7 +377,7 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
+	o.Reverse, o.Commit, o.IfAbsent, o.Replaces = has(opReverse), has(opCommit), has(opIfAbsent), has(opReplaces)
 	switch o.Kind {
 	case OpGet, OpScan, OpRefresh:
 		o.NoWrite, o.Commit = o.Commit, false
@@ -557,9 +560,6 @@ func appendOpResult(dst []byte, o *Op) []byte {
 	if o.Found {
 		f |= resFound
 	}
-	if o.Exists {
-		f |= resExists
-	}
 	if o.Kind == OpGet {
 		if o.Value != nil {
 			f |= resValue
@@ -648,7 +648,7 @@ func (r *WireReader) opResult(o *Op) error {
 		r.fail("unknown result field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Found, o.Exists = has(resFound), has(resExists)
+	o.Found = has(resFound)
 	if o.Kind == OpGet {
 		o.Value = nil
 	}

@@ -91,7 +91,7 @@ const (
 	RetryLockLost                        // a lock may have been lost together with its leaseholder (I13)
 	RetryPushed                          // a concurrent reader moved the commit timestamp
 	RetryLate                            // the commit would be later than its deadline
-	RetryRowMoved                        // a row to be locked has another key now; only coordinators use this reason
+	RetryRowMoved                        // the row of a cursor has got a key that the snapshot lacks; only coordinators use this reason
 )
 
 // String describes the reason in words.

@@ -32,6 +32,8 @@ const (
 	// With Lock and IfAbsent, it locks the key only if it does not exist. Otherwise it waits for a transaction that has locked the
 	// key in order to write it, and Until is zero. A leaseholder may ignore IfAbsent.
 	//
+	// With Lock and RefreshFrom, PushedTS is the first timestamp above RefreshFrom at which the key was deleted or replaced, or zero.
+	//
 	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
 	// nil and Withheld is its size. The lock, the read and the other results are as usual.
 	OpGet
@@ -41,10 +43,13 @@ const (
 	// OpPut writes Value at Key. In a transaction, it writes a durable intent, unless the batch also has an OpEndTxn. Results:
 	// Found, which is true if it has written an intent and other transactions wait for the lock on Key.
 	//
-	// With IfAbsent, it writes no intent if the key has a value. The results are then Exists and TS, the timestamp of this value. TS is
-	// zero if the transaction itself has written the value. A one-phase commit fails with a ConditionFailedError instead.
+	// With IfAbsent, it writes no intent if the key has a value. Result then has Exists, and TS is the timestamp of this value.
+	// TS is zero if the transaction itself has written the value. A one-phase commit fails with a ConditionFailedError instead.
 	//
 	// With RefreshFrom, a one-phase commit fails with RetryLockLost unless the newest version of the key has exactly this timestamp.
+	//
+	// Replaces says that the transaction has deleted the key before this write, so the value belongs to another row than the previous
+	// version. If UnlockFrom is positive, no savepoint needs the earlier writes from this sequence number on, and the intent drops them.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete

@@ -71,7 +71,7 @@ func (c *conn) Batch(b *types.Batch, from, to int) error {
 }
 
 // DiscardRows implements session.Client.
-func (c *conn) DiscardRows() { c.wr.dropRows() }
+func (c *conn) DiscardRows(described bool) { c.wr.dropRows(described && c.describeRows) }
 
 // SyncFollows implements session.Client.
 func (c *conn) SyncFollows() bool { return c.rd.r < c.rd.w && c.rd.buf[c.rd.r] == 'S' }
@@ -135,7 +135,7 @@ func (c *conn) flushFull() error {
 	}
 	if err := c.session.Load().BeforeOutput(); err != nil {
 		if c.wr.longValues != nil { // their owner may modify them after this call
-			c.wr.dropRows()
+			c.wr.dropRows(false)
 		}
 		return err
 	}

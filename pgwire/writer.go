@@ -66,17 +66,23 @@ func (w *writer) abandon() {
 	}
 }
 
-// dropRows removes the rows at the end of the buffer: DataRow and FunctionCallResponse messages.
-func (w *writer) dropRows() {
+// dropRows removes the rows at the end of the buffer: DataRow and FunctionCallResponse messages, and the RowDescription if described is
+// set. It keeps the notices between them.
+func (w *writer) dropRows(described bool) {
 	keep := 0
+	var notices []byte
 	for at := 0; at < len(w.out); {
-		other := w.out[at] != 'D' && w.out[at] != 'V'
-		if at += 1 + int(binary.BigEndian.Uint32(w.out[at+1:])); other {
-			keep = at
+		kind, end := w.out[at], at+1+int(binary.BigEndian.Uint32(w.out[at+1:]))
+		switch {
+		case kind == 'N':
+			notices = append(notices, w.out[at:min(end, len(w.out))]...)
+		case kind != 'D' && kind != 'V' && (kind != 'T' || !described):
+			keep, notices = end, nil
 		}
+		at = end
 	}
-	if keep < len(w.out) { // only the last message can have large values
-		w.out, w.longValues, w.longBytes = w.out[:keep], nil, 0
+	if keep+len(notices) < len(w.out) { // only the last message can have large values
+		w.out, w.longValues, w.longBytes = append(w.out[:keep], notices...), nil, 0
 	}
 }
 

@@ -1,8 +1,6 @@
 package sql
 
 import (
-	"cmp"
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -14,9 +12,11 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/memory"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -25,12 +25,12 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// cursor is a portal created by DECLARE. It reads rows on demand and keeps them, so that clients can scroll back. The remaining
-// rows are read before the transaction executes another statement, and before a transaction with a held cursor ends.
+// cursor is a portal created by DECLARE. It reads rows on demand and keeps them, so that clients can scroll back. Its
+// query is suspended between fetches (exec.Cursor.Suspend). A held cursor reads its remaining rows before its transaction commits.
 type cursor struct {
-	state *session.State
-	rows  *exec.Scroll
-	mem   *memory.Account
+	portals *portals
+	rows    *exec.Scroll
+	mem     *memory.Account
 	// held is set by WITH HOLD. kept means that the cursor's transaction has committed.
 	held, kept bool
 	// pos is the number of the current row. It is 0 before the first row, and the number of rows plus one after the last.
@@ -47,8 +47,6 @@ type cursor struct {
 	// query locks rows.
 	tables []catalog.ID
 	locks  bool
-	// reads means that the query reads tables. Functions that it calls must then use its snapshot.
-	reads bool
 	// active means that the cursor is reading rows at the moment.
 	active bool
 	// looped means that a PL/pgSQL loop reads the cursor. The loop can continue after the end of the transaction.
@@ -61,11 +59,37 @@ type cursor struct {
 	snapshot hlc.Timestamp
 	// lastWrite is the number of the transaction's last write before that.
 	lastWrite uint32
+	// opened is the time at which the cursor was opened, and moved is that of its last fetch.
+	opened, moved cursorTime
 }
 
-// newCursor returns a cursor for the remaining rows of run, which may be nil.
+// cursorTime orders the events of a session's cursors, so that a statement that starts over can undo its own.
+type cursorTime uint64
+
+func (ps *portals) tick() cursorTime {
+	ps.now++
+	return ps.now
+}
+
+// movedSince reports whether a cursor that was already open at t has moved since then.
+func (ps *portals) movedSince(t cursorTime) (moved bool) {
+	ps.each(func(p *portal) { moved = moved || p.cursor != nil && p.cursor.opened <= t && p.cursor.moved > t })
+	return moved
+}
+
+// closeSince closes the cursors that were opened after t.
+func (ps *portals) closeSince(t cursorTime) {
+	ps.each(func(p *portal) {
+		if p.cursor != nil && p.cursor.opened > t {
+			ps.close(p)
+		}
+	})
+}
+
+// newCursor returns a cursor for the remaining rows of run, which must be suspended or nil.
 func (ps *portals) newCursor(run *exec.Cursor, mem *memory.Account) *cursor {
-	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), opener: ps.state.Frame, state: ps.state}
+	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), opener: ps.state.Frame, portals: ps}
+	c.opened = ps.tick()
 	if t := ps.state.Txn.KV; t != nil {
 		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
 	}
@@ -108,12 +132,13 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 	if err != nil {
 		return err
 	}
-	// Later reads can neither restart the statement nor see later commits.
-	if err := ps.state.Txn.KV.Settle(ps.state.Ctx, txn.ForOutput); err != nil {
-		return err
-	}
 	run, mem, err := ps.executor.Open(c, slices.Clone(p.params), p.text, query.OpenOptions{})
 	if err != nil {
+		return err
+	}
+	if err := run.Suspend(); err != nil {
+		run.Close()
+		mem.Close()
 		return err
 	}
 	cur := ps.newCursor(run, mem)
@@ -134,27 +159,20 @@ func (ps *portals) becomeCursor(p *portal) error {
 		p.cursor.noScroll, p.cursor.skipped = true, p.tag.Count
 		return nil
 	}
-	if p.run == nil {
-		if err := ps.enter(p, false); err != nil {
-			return err
-		}
-		if err := ps.open(p, query.OpenOptions{}); err != nil {
-			return err
-		}
+	if p.run == nil && p.startErr == nil {
+		p.startErr = ps.start(p)
+	}
+	if p.startErr != nil {
+		return p.startErr
 	}
 	r := p.run
-	if r.batch != nil && !r.materialized {
-		if err := r.cursor.Materialize(r.batch.From(r.pos)); err != nil {
-			return err
-		}
-	}
 	p.run = nil
 	p.cursor = ps.newCursor(r.cursor, r.mem)
 	p.cursor.noScroll, p.cursor.skipped = true, r.rows
 	return nil
 }
 
-// currentOf returns the key of a cursor's current row in a table.
+// currentOf returns the key of a cursor's current row in a table, or nil if the row is gone.
 func (ps *portals) currentOf(name string, table *catalog.Table) ([]byte, error) {
 	p := ps.named[name]
 	if p == nil {
@@ -182,30 +200,27 @@ func (ps *portals) currentOf(name string, table *catalog.Table) ([]byte, error) 
 			return nil, err
 		}
 		if ok {
-			key := row[len(p.columns)+i].Bytes()
-			return key, c.checkNotMoved(key)
+			return c.findRow(row[len(p.columns)+i].Bytes())
 		}
 	}
 	return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor \"%s\" is not positioned on a row", name)
 }
 
-// checkNotMoved returns an error if a row of the cursor has got another key since the cursor was opened. The cursor knows only the
-// old key, which is now empty or belongs to another row.
-func (c *cursor) checkNotMoved(key keys.Key) error {
-	const message = "WHERE CURRENT OF cannot find a row whose primary key or partition has changed"
-	t := c.state.Txn.KV
-	if t.HasMoved(key, c.lastWrite) {
-		return sqlstate.New(sqlstate.FeatureNotSupported, message).WithHint("Name the row by its new key.")
+// findRow returns the present key of a row that the cursor has read, or nil if the row is gone. Other transactions may have moved the
+// row, unless the cursor has locked it. To follow them takes a lock, which only a statement that may write the table gets.
+func (c *cursor) findRow(key keys.Key) (keys.Key, error) {
+	s := c.portals.state
+	var lock txn.Locking
+	if n := len(s.Active); n > 0 && !c.locks && s.Txn.SnapshotMoves() && changesRowsOf(s.Active[n-1], run.TableOf(key)) {
+		lock = txn.Locking{Strength: kv.LockNoKeyUpdate, Since: c.snapshot}
 	}
-	if c.locks {
-		return nil
-	}
-	err := t.CheckMoved(c.state.Ctx, txn.Snapshot{}, []keys.Span{{Start: key}}, c.snapshot)
-	if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetryRowMoved {
-		// A new snapshot for the statement would not help, so the client must repeat the transaction.
-		return sqlstate.New(sqlstate.SerializationFailure, message).WithHint("Declare the cursor with FOR UPDATE.")
-	}
-	return err
+	return s.Txn.KV.FindRow(s.Ctx, key, c.lastWrite, lock)
+}
+
+// changesRowsOf reports whether p is an UPDATE or DELETE of a table.
+func changesRowsOf(p *plan.Physical, table catalog.ID) bool {
+	i := slices.IndexFunc(p.Tables, func(t *catalog.Table) bool { return t.ID == table })
+	return i >= 0 && p.Uses[i] >= catalog.UseWrite && (p.Kind == plan.KindUpdate || p.Kind == plan.KindDelete)
 }
 
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.
@@ -239,7 +254,6 @@ func (ps *portals) fetch(p *portal, st *ast.Fetch) (session.Tag, error) {
 		tag.Count++
 		return nil
 	}
-	mark := ps.state.Client.Mark()
 	undescribed := p.open && p.ps != nil && p.columns == nil // the cursor did not exist when the client bound this statement
 	if !st.Move && !undescribed {
 		formats := p.formats
@@ -256,39 +270,25 @@ func (ps *portals) fetch(p *portal, st *ast.Fetch) (session.Tag, error) {
 	}
 	if err = target.cursor.move(st, emit); err != nil {
 		target.failed = true
-		ps.state.Client.Rewind(mark) // an error must not follow rows, so remove those that have not been sent
+		ps.state.Client.DiscardRows(!st.Move && !undescribed) // as in PostgreSQL, an error does not follow rows
 	}
 	return tag, err
 }
 
-// enter marks the cursor as active until the caller calls the returned function. The functions that its query calls use the
-// cursor's snapshot during this time. As in PostgreSQL, the query runs as the role that fetches, not as the one that opened the
-// cursor.
+// enter marks the cursor as active until the caller calls the returned function. As in PostgreSQL, the query runs as the role that
+// fetches, not as the one that opened the cursor.
 func (c *cursor) enter() (leave func()) {
-	restore := c.state.KeepSnapshot(c.reads)
 	if c.run != nil {
-		c.state.UpdateNested(c.run.Eval())
+		c.portals.state.UpdateNested(c.run.Eval())
 	}
-	c.active = true
-	return func() {
-		c.active = false
-		restore()
-	}
-}
-
-// materialize reads the remaining rows, so that later statements of the transaction cannot change them. A query that locks rows still
-// locks each when it is fetched.
-func (c *cursor) materialize() error {
-	if c.active || c.kept || c.rows.Materialized() {
-		return nil
-	}
-	return c.readAhead(c.rows.Hold)
+	c.active, c.moved = true, c.portals.tick()
+	return func() { c.active = false }
 }
 
 // keep reads and locks the remaining rows, so that the cursor can outlive its transaction.
 func (c *cursor) keep() error {
 	if !c.active {
-		if err := c.readAhead(c.rows.Materialize); err != nil {
+		if err := c.readRest(); err != nil {
 			return err
 		}
 	}
@@ -296,13 +296,14 @@ func (c *cursor) keep() error {
 	return nil
 }
 
-// readAhead calls read as the role that opened the cursor, because the role that will fetch the rows is unknown.
-func (c *cursor) readAhead(read func() error) error {
-	f := c.state.Frame
+// readRest reads the remaining rows as the role that opened the cursor, because the role that will fetch them is unknown.
+func (c *cursor) readRest() error {
+	s := c.portals.state
+	f := s.Frame
 	f.User, f.UserID, f.Limits = c.opener.User, c.opener.UserID, c.opener.Limits|session.FixedRole
-	return c.state.Within(f, nil, func() error {
+	return s.Within(f, nil, func() error {
 		defer c.enter()()
-		return read()
+		return c.rows.Materialize()
 	})
 }
 
@@ -420,107 +421,12 @@ func (c *cursor) mayGo(to int64) error {
 	return nil
 }
 
-// materialize reads the remaining rows of all portals except the running one. Their queries must not see later writes of the
-// transaction. Errors are as in materializeOne.
-func (ps *portals) materialize(running *portal) (err error) {
-	ps.each(func(p *portal) {
-		if p != running && err == nil {
-			err = ps.materializeOne(p.materialize)
-		}
-	})
-	if err != nil {
-		return err
-	}
-	if err := ps.materializeCursors(); err != nil {
-		return err
-	}
-	// A bound query without effects reads its rows now, so that it does not see later commits either. It comes last, because it moves
-	// the snapshot. If it cannot start now, it starts at its Execute.
-	ps.each(func(p *portal) {
-		if p != running && p.awaitsExecute() && session.OnlyReadsTables(p.compiled.Plan) && ps.state.Txn.Block != session.BlockFailed &&
-			ps.enter(p, false) == nil && ps.open(p, query.OpenOptions{}) == nil {
-			_ = p.materialize() // its Execute returns the error
-		}
-	})
-	return nil
-}
-
-// materializeOne calls a function that reads the remaining rows of a query. If the query fails, its next fetch returns the error. But
-// that fetch may never come. So if the query has written meanwhile, materializeOne returns the error, and the present statement must
-// fail. Otherwise the transaction could commit the writes of a function that has failed.
-func (ps *portals) materializeOne(materialize func() error) error {
-	t := ps.state.Txn.KV
-	if t == nil {
-		_ = materialize()
-		return nil
-	}
-	before := t.Meta().Seq
-	if err := materialize(); t.Meta().Seq != before {
-		return err
-	}
-	return nil
-}
-
-// takeMarks hides the writes of the running portal, and all later ones, from the queries that are bound but have not started.
-// Not all of these can be materialized, because they must not lock rows or call functions before their Execute.
-func (ps *portals) takeMarks(running *portal) {
-	t := &ps.state.Txn
-	if t.Block == session.BlockNone || t.Block == session.BlockFailed {
-		return // no portal outlives a write of the statement
-	}
-	ps.each(func(p *portal) {
-		if p != running && p.needsMark() {
-			ps.state.EnsureTxn()
-			p.mark, t.TookMark, t.Queried = t.KV.Mark(), true, true
-		}
-	})
-}
-
-// awaitsExecute reports whether the portal has a write mark and has not started.
-func (p *portal) awaitsExecute() bool { return p.mark != nil && p.run == nil && p.cursor == nil }
-
-// hidesWritesFromFunctions reports whether a query with a write mark calls stable functions, which may read any table through it.
-func (ps *portals) hidesWritesFromFunctions() (found bool) {
-	ps.each(func(p *portal) { found = found || p.awaitsExecute() && p.compiled.Plan.Traits.Any(expr.ReadsSnapshot) })
-	return found
-}
-
-// needsMark reports whether the portal has a query that can read the transaction's writes, has not started, and has no write mark.
-// As in PostgreSQL, a statement that writes sees all that precedes its Execute.
-func (p *portal) needsMark() bool {
-	c := p.compiled
-	if c == nil || p.mark != nil || p.run != nil || p.cursor != nil || p.done || p.failed {
-		return false
-	}
-	return (len(c.Plan.Tables) > 0 || c.Plan.Traits.Any(expr.AsksSession)) && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
-}
-
-// materializeCursors reads the remaining rows of cursors, but not those of other portals. It is called before a statement that runs
-// inside another one.
-func (ps *portals) materializeCursors() (err error) {
-	for _, p := range ps.named {
-		if p.cursor != nil {
-			err = cmp.Or(err, ps.materializeOne(p.cursor.materialize))
-		}
-	}
-	return err
-}
-
-func (p *portal) materialize() (err error) {
-	if r := p.run; r != nil && !r.materialized {
-		r.materialized = true
-		err = r.cursor.Materialize(r.batch.From(r.pos))
-		r.batch, r.pos = nil, 0
-	}
-	return err
-}
-
 // holdCursors reads the remaining rows of cursors WITH HOLD before their transaction commits.
 func (ps *portals) holdCursors() (err error) {
 	defer guard.Values(&err)
 	for _, p := range ps.named {
-		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
-			if err := p.cursor.materialize(); err != nil {
+		if p.cursor != nil && p.cursor.held && !p.cursor.kept && !p.cursor.active {
+			if err := p.cursor.readRest(); err != nil {
 				return err
 			}
 		}

@@ -60,7 +60,7 @@ func (d *ddl) runScript(script *change.Script) error {
 	if script.AsRoot {
 		in = d.state.WithRole(catalog.RoleRoot, session.FixedRole, in)
 	}
-	in.Installing, in.MayEndTransaction, in.OwnSnapshots = script.Extension, false, len(d.state.Active) == 0
+	in.Installing, in.MayEndTransaction = script.Extension, false
 	ec := d.state.EvalContext(nil)
 	defer d.Catalog() // restores the search path
 	return d.state.Within(in, script.Settings, func() error { return d.routines.RunScript(ec, script.File, script.Text) })
@@ -73,7 +73,7 @@ func (d *ddl) discardTemporary() error {
 	}
 	d.state.EnsureTxn()
 	d.routines.Forget()
-	used := d.portals.tablesInUse()
+	used := d.portals.tablesInUse(d.routines.Suspended())
 	for t := range catalog.Referring[*catalog.Table](d.state.Catalog(), d.state.Catalog().Path.TempSchema) {
 		if t.Persistence == 't' && d.state.Txn.Deferred.PendingOn(t.ID) {
 			return errPendingEvents("DROP TABLE", t.Name)
@@ -92,7 +92,7 @@ func errPendingEvents(verb, table string) error {
 // execute runs a DDL statement. text is its source, for the audit log.
 func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (session.Tag, error) {
 	tag := session.Tag{Name: st.Tag()}
-	used := d.portals.tablesInUse()
+	used := d.portals.tablesInUse(d.routines.Suspended())
 	if err := d.checkIdle(st, used); err != nil {
 		return tag, err
 	}
@@ -154,8 +154,7 @@ func inUse(verb, table string) error {
 // checkIdle returns an error if a schema change affects a table that is in use or has pending deferred checks. For DROP, it does
 // not check whether tables are in use. The caller calls checkDropped after the change instead.
 func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
-	allUsed := d.portals.hidesWritesFromFunctions() // they would not see the entries of a new index
-	if !d.state.Txn.Deferred.Pending() && len(used) == 0 && !allUsed {
+	if !d.state.Txn.Deferred.Pending() && len(used) == 0 {
 		return nil
 	}
 	var names []ast.ObjectName
@@ -187,7 +186,7 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 			names = append(names, t.Name)
 		}
 	case *ast.Drop:
-		used, allUsed = nil, false
+		used = nil
 		if st.On.Name == "" {
 			names = st.Names
 		}
@@ -196,9 +195,6 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 		rel, err := d.state.Txn.Catalog.LookupRelation(d.state.Ctx, bind.ObjectName(n))
 		if err != nil || rel == nil {
 			continue
-		}
-		if allUsed {
-			return inUse(verb, rel.Head().Name)
 		}
 		ids := []catalog.ID{rel.Head().ID}
 		if t, ok := rel.(*catalog.Table); ok && parts {

@@ -74,7 +74,7 @@ func (s *Session) explainedStatement(p *portal, ps *preparedStatement, c *query.
 // runRemotely lets other nodes work for a portal. If they have run the whole statement, it sends the result, and done is true. Otherwise
 // rest is as in query.OpenOptions.
 func (s *Session) runRemotely(p *portal, rowsMax int64, x execution) (rest *plan.Physical, done bool, err error) {
-	if !s.remote.Enabled() || rowsMax != 0 && p.columns != nil || p.mark != nil || s.recorder.Explains() {
+	if !s.remote.Enabled() || rowsMax != 0 && p.columns != nil || s.recorder.Explains() {
 		return nil, false, nil
 	}
 	st := s.remoteStatement(p.stmt.Text, p.ps, p.compiled, p.params)
@@ -120,8 +120,7 @@ func (s *Session) runAnywhere(p *portal, text string, sink exec.Sink) (int64, er
 
 // sendReceived sends the rows of a statement that another node has finished.
 func (s *Session) sendReceived(sink exec.Sink, batches []*types.Batch) error {
-	defer func(own bool) { s.state.OwnSnapshots = own }(s.state.OwnSnapshots)
-	s.state.OwnSnapshots = true // no read follows, so BeforeOutput need not settle the snapshot
+	s.state.Txn.Reading = false
 	for _, b := range batches {
 		if err := sink.Rows(b); err != nil {
 			return err

@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -50,7 +51,10 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if err := s.state.CheckDatabase(); err != nil {
 		return err
 	}
-	s.portals.takeMarks(p)
+	if !is(p.stmt.AST, endsTxn) {
+		s.portals.startBound(p)
+	}
+	s.state.Txn.Reading = false
 	if p.run != nil { // the portal is suspended
 		if err := s.state.Client.BeginRows(p.columns, p.formats); err != nil {
 			return err
@@ -59,12 +63,6 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	}
 	if p.held != nil {
 		return s.sendHeld(p, rowsMax, x)
-	}
-	// The end of a transaction closes the other portals. A commit materializes the cursors WITH HOLD itself.
-	if (len(s.portals.named) > 0 || p != &s.portals.unnamed) && !is(p.stmt.AST, leavesRows|endsTxn) {
-		if err := s.portals.materialize(p); err != nil {
-			return err
-		}
 	}
 	s.advisory.BeginStatement()
 	policy := s.retryPolicy(p, rowsMax, x)
@@ -110,9 +108,9 @@ func (s *Session) retryPolicy(p *portal, rowsMax int64, x execution) retryPolicy
 }
 
 // isPoint reports whether a portal can be executed as a point statement. With a row limit of 1, the portal would be suspended,
-// which requires a cursor. So does a write mark.
+// which requires a cursor.
 func (s *Session) isPoint(p *portal, rowsMax int64) bool {
-	return rowsMax != 1 && p.mark == nil && s.executor.IsPoint(p.compiled)
+	return rowsMax != 1 && s.executor.IsPoint(p.compiled)
 }
 
 // runPoint executes a point statement completely.
@@ -175,36 +173,27 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 // runPortal sends rows until the limit or the end is reached.
 func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 	r := p.run
-	s.state.OwnSnapshots, s.state.OuterSnapshots = !p.compiled.Plan.ReadsTables(), true
-	defer func() { s.state.OwnSnapshots, s.state.OuterSnapshots = false, false }()
 	sent := int64(0)
 	for {
-		if r.batch == nil {
-			r.cursor.Wants(max(rowsMax-sent, 0))
-			b, err := r.cursor.Next()
-			if err != nil {
-				return err
-			}
-			if b == nil {
-				break
-			}
-			r.batch, r.pos = b, 0
+		r.cursor.Wants(max(rowsMax-sent, 0))
+		b, err := r.cursor.Next()
+		if err != nil {
+			return err
 		}
-		n := r.batch.Len()
-		limit := n
-		if rowsMax > 0 && int64(limit-r.pos) > rowsMax-sent {
-			limit = r.pos + int(rowsMax-sent)
+		if b == nil {
+			break
+		}
+		n := b.Len()
+		if rowsMax > 0 && int64(n) > rowsMax-sent {
+			n = int(rowsMax - sent)
+			r.cursor.Unread(b.From(n))
 		}
 		if p.columns != nil {
-			if err := s.state.Client.Batch(r.batch, r.pos, limit); err != nil {
+			if err := s.state.Client.Batch(b, 0, n); err != nil {
 				return err
 			}
 		}
-		sent += int64(limit - r.pos)
-		r.pos = limit
-		if r.pos == n {
-			r.batch = nil
-		}
+		sent += int64(n)
 		if rowsMax > 0 && sent >= rowsMax {
 			r.rows += sent
 			return s.suspend(p, x)
@@ -225,7 +214,6 @@ func (s *Session) runPortal(p *portal, rowsMax int64, x execution) error {
 	}
 	r.cursor.Recycle()
 	r.mem.Close()
-	p.closeMark()
 	p.run = nil
 	p.done, p.tag = true, tag
 	return s.finishStatement(tag, x)
@@ -243,11 +231,11 @@ func isLongResult(p *plan.Physical, returned int64) bool {
 func (s *Session) BeforeOutput() error {
 	if t := s.state.Txn.KV; t.HasClaims() {
 		if err := t.VerifyClaims(s.state.Ctx); err != nil {
-			s.state.Client.DiscardRows()
+			s.state.Client.DiscardRows(false)
 			return err
 		}
 	}
-	if s.readsNoTables() {
+	if !s.mayStillRead() {
 		return nil
 	}
 	return s.state.Txn.KV.Settle(s.state.Ctx, txn.ForOutput)
@@ -255,13 +243,14 @@ func (s *Session) BeforeOutput() error {
 
 // OutputIsCostly reports whether BeforeOutput would have to wait.
 func (s *Session) OutputIsCostly() bool {
-	return s.state.Txn.KV.HasClaims() || !s.readsNoTables() && !s.state.Txn.KV.Settled()
+	return s.state.Txn.KV.HasClaims() || s.mayStillRead() && !s.state.Txn.KV.Settled()
 }
 
-// readsNoTables reports whether the statement itself reads no tables. Functions that it calls may, but each with its own snapshots.
-func (s *Session) readsNoTables() bool {
-	t := s.state.Txn.KV
-	return t == nil || s.state.OwnSnapshots && t.Isolation() == kv.ReadCommitted
+// mayStillRead reports whether the statement may read at a snapshot that it has already taken. The later queries of its functions do
+// not count at READ COMMITTED, because each takes a new one and can start over alone.
+func (s *Session) mayStillRead() bool {
+	t := &s.state.Txn
+	return t.KV != nil && (t.KV.Isolation() != kv.ReadCommitted || t.Reading || slices.ContainsFunc(s.state.Active, (*plan.Physical).ReadsTables))
 }
 
 // startUtility makes one attempt to run a statement without a plan, and sends its result.
@@ -296,7 +285,8 @@ func (s *Session) executeCursor(p *portal, rowsMax int64) error {
 	if rowsMax == 0 {
 		rowsMax = ast.FetchAll
 	}
-	s.portals.takeMarks(p)
+	s.portals.startBound(p)
+	s.state.Txn.Reading = false
 	defer p.cursor.enter()()
 	sent := int64(0)
 	err := p.cursor.forward(rowsMax, func(r types.Row) error {
@@ -320,9 +310,7 @@ func (s *Session) allowTransactionEnd() (end func()) {
 
 // callOutside runs the CALL of a client outside of a transaction block.
 func (s *Session) callOutside(p *portal, call *plan.PFunc, x execution) error {
-	s.state.OwnSnapshots, s.state.OuterSnapshots = !p.compiled.Plan.ReadsTables(), true
 	result, err := call.Call.Eval(s.state.EvalContext(p.params), nil)
-	s.state.OwnSnapshots, s.state.OuterSnapshots = false, false
 	if err != nil {
 		return err
 	}

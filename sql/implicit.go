@@ -60,6 +60,8 @@ func (s *Session) suspend(p *portal, x execution) error {
 		p.release()
 	} else if err := s.BeforeOutput(); err != nil {
 		return err
+	} else if err := p.run.cursor.Suspend(); err != nil {
+		return err
 	}
 	return s.conclude(x, s.state.Client.Suspended)
 }
@@ -83,7 +85,7 @@ func (s *Session) conclude(x execution, send func() error) error {
 	}
 	if err := s.block.commit(); err != nil {
 		if claims {
-			s.state.Client.DiscardRows()
+			s.state.Client.DiscardRows(false)
 		}
 		return err
 	}
@@ -103,6 +105,7 @@ func (s *Session) Sync() (status byte, err error) {
 	s.retrier.pipeline.reset()
 	switch s.state.Txn.Block {
 	case session.BlockOpen:
+		s.Flush()
 		return TxnOpen, err
 	case session.BlockFailed:
 		return TxnFailed, err
@@ -110,6 +113,25 @@ func (s *Session) Sync() (status byte, err error) {
 	s.portals.closeCursors() // portals that have not started need no transaction, but end with it
 	s.notifications.CatchUp()
 	return TxnIdle, err
+}
+
+// Flush handles the Flush message, after which the client may pause. The queries that it has bound must not see later commits.
+func (s *Session) Flush() {
+	var first *portal
+	s.portals.each(func(p *portal) {
+		if p.awaitsSnapshot() {
+			first = p
+		}
+	})
+	if first == nil {
+		return
+	}
+	s.beginStatement()
+	defer s.state.Ctx.Finish()
+	defer s.state.DropTimeout()
+	s.retrier.pipeline.reset()
+	s.block.enterImplicit(first.stmt.AST)
+	s.portals.startBound(nil)
 }
 
 func (s *Session) commitImplicit() error {

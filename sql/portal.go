@@ -22,7 +22,6 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/txn"
 )
 
 // portals are the portals and cursors of a session.
@@ -34,6 +33,8 @@ type portals struct {
 	prepared *preparedStatements
 
 	named map[string]*portal
+	// now advances whenever a cursor is opened or moved.
+	now cursorTime
 	// Most clients use only the unnamed portal. It is reused, and is not in the map.
 	unnamed portal
 }
@@ -54,9 +55,9 @@ type portal struct {
 	// columns are the result columns, or nil if there is no result.
 	columns []session.Column
 
-	// mark is set if another statement has run between Bind and the first Execute. It hides that statement's writes and later ones.
-	mark txn.Mark
-	// run is the execution, or nil before the first Execute.
+	// startErr is the error with which startBound has failed. Execute returns it.
+	startErr error
+	// run is the execution, or nil if it has not started.
 	run *running
 	// executing is set while an Execute message runs the portal.
 	executing bool
@@ -326,8 +327,7 @@ func (ps *portals) close(p *portal) {
 		p.heldBytes = 0
 	}
 	p.release()
-	p.closeMark()
-	p.failed = false
+	p.failed, p.startErr = false, nil
 	if p.name != "" {
 		delete(ps.named, p.name)
 	}
@@ -344,18 +344,9 @@ func (p *portal) release() {
 	p.run, p.cursor, p.held = nil, nil, nil
 }
 
-// closeMark is not a part of release, because a statement that starts over keeps its write mark.
-func (p *portal) closeMark() {
-	if p.mark != nil {
-		p.mark.Close()
-		p.mark = nil
-	}
-}
-
 // fail ends the execution of a portal. The portal keeps its name until it is closed.
 func (p *portal) fail() {
 	p.release()
-	p.closeMark()
 	p.failed = p.open
 }
 
@@ -429,6 +420,8 @@ func (s *Session) execute(p *portal, rowsMax int64) error {
 	}
 	var err error
 	switch {
+	case p.startErr != nil:
+		err = p.startErr
 	case p.cursor != nil:
 		s.retrier.pipeline.reset()
 		s.block.enterImplicit(st)
@@ -497,8 +490,9 @@ func (ps *portals) openAsOf(p *portal, q *ast.Select) error {
 }
 
 // tablesInUse returns the tables and sequences that the session's running statements, loops and cursors use. A schema change must
-// not modify them, because the plans of these statements depend on the current definitions.
-func (ps *portals) tablesInUse() map[catalog.ID]string {
+// not modify them, because the plans of these statements depend on the current definitions. inRoutines are the suspended queries
+// of routines.
+func (ps *portals) tablesInUse(inRoutines []*plan.Physical) map[catalog.ID]string {
 	used := map[catalog.ID]string{}
 	add := func(p *plan.Physical) {
 		for _, r := range p.Relations {
@@ -511,7 +505,7 @@ func (ps *portals) tablesInUse() map[catalog.ID]string {
 			}
 		}
 	}
-	for _, p := range ps.state.Active {
+	for _, p := range slices.Concat(ps.state.Active, inRoutines) {
 		add(p)
 	}
 	for _, id := range ps.state.Firing {
@@ -525,8 +519,6 @@ func (ps *portals) tablesInUse() map[catalog.ID]string {
 			add(p.cursor.run.Plan())
 		case p.run != nil:
 			add(p.run.cursor.Plan())
-		case p.awaitsExecute():
-			add(p.compiled.Plan)
 		}
 	})
 	return used
@@ -536,12 +528,8 @@ func (ps *portals) tablesInUse() map[catalog.ID]string {
 type running struct {
 	cursor *exec.Cursor
 	mem    *memory.Account
-	// batch is the last batch that was read. pos is the position of its first row that has not been sent yet.
-	batch *types.Batch
-	pos   int
-	rows  int64
-	// materialized means that all rows have been read. See portals.materialize.
-	materialized bool
+	// rows is the number of rows that earlier Execute messages have sent.
+	rows int64
 }
 
 func (r *running) close() {
@@ -570,26 +558,50 @@ func (ps *portals) enter(p *portal, late bool) error {
 		}
 		return c, err
 	})
-	if err == nil && p.mark != nil && !hasTablesOf(bound.Plan, p.compiled.Plan) {
-		p.compiled = bound
-		// A bulk load of the other table would bypass the write mark.
-		return sqlstate.New(sqlstate.ObjectInUse, "the tables of portal \"%s\" have changed since it was bound", p.name)
-	}
 	return err
 }
 
-// hasTablesOf reports whether p uses all tables of other.
-func hasTablesOf(p, other *plan.Physical) bool {
-	ids := map[catalog.ID]bool{}
-	for _, t := range p.Tables {
-		ids[t.ID] = true
+// startBound gives their snapshots to the queries that are bound but not executed, except for running. They compute no row yet.
+//
+// PostgreSQL takes the snapshot at Bind. Almost always, Execute follows at once, and can then use the fast paths and start over. So a
+// query starts here only if something else comes in between: another statement, or a pause of the client.
+func (ps *portals) startBound(running *portal) {
+	t := &ps.state.Txn
+	if t.Block == session.BlockNone || t.Block == session.BlockFailed {
+		return // no portal outlives the statement
 	}
-	return !slices.ContainsFunc(other.Tables, func(t *catalog.Table) bool { return !ids[t.ID] })
+	ps.each(func(p *portal) {
+		if p != running && p.awaitsSnapshot() {
+			t.Statements++
+			p.startErr = ps.start(p)
+		}
+	})
+}
+
+// awaitsSnapshot reports whether the portal has a query that needs the snapshot of its Bind, and has not started. As in PostgreSQL, a
+// statement that writes takes its snapshot at Execute.
+func (p *portal) awaitsSnapshot() bool {
+	c := p.compiled
+	if c == nil || p.run != nil || p.cursor != nil || p.done || p.failed || p.startErr != nil {
+		return false
+	}
+	return c.Plan.UsesSnapshot() && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
+}
+
+// start opens the execution of a portal, and suspends it before its first row.
+func (ps *portals) start(p *portal) (err error) {
+	defer guard.Values(&err)
+	if err := ps.enter(p, false); err != nil {
+		return err
+	}
+	if err := ps.open(p, query.OpenOptions{}); err != nil {
+		return err
+	}
+	return p.run.cursor.Suspend()
 }
 
 // open opens the cursor of a portal. The caller must have called enter.
 func (ps *portals) open(p *portal, opt query.OpenOptions) error {
-	opt.AtBind = p.mark
 	cursor, mem, err := ps.executor.Open(p.compiled, p.params, p.text, opt)
 	if err == nil {
 		p.run = &running{cursor: cursor, mem: mem}
@@ -681,14 +693,14 @@ func (ps *portals) convertParameters(p *portal, to []*types.T) error {
 }
 
 // currentRow returns the current row of a cursor, for WHERE CURRENT OF. args are the cursor and the table. It returns the row's
-// key and the table or partition that contains the row. If the table does not exist, both are nil.
+// key and the table or partition that contains the row. If the table or the row does not exist, both are nil.
 func (ps *portals) currentRow(args []types.Datum) (key keys.Key, t *catalog.Table, err error) {
 	coll := ps.state.Catalog()
 	t = coll.Table(catalog.ID(args[1].OID()))
 	if t == nil {
 		return nil, nil, nil
 	}
-	if key, err = ps.currentOf(args[0].Str(), t); err != nil {
+	if key, err = ps.currentOf(args[0].Str(), t); key == nil || err != nil {
 		return nil, nil, err
 	}
 	id, _, _ := keys.DecodeTable(key)

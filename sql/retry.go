@@ -22,7 +22,7 @@ import (
 // for locks in these situations, so the client would not see an error there either. There are three units of repetition:
 //
 //   - A statement starts over with a later snapshot, at READ COMMITTED. This is necessary if it has read a value that may have been
-//     written before it began, or has waited for a row whose primary key has changed (txn.NeedsNewSnapshot). It also
+//     written before it began (txn.NeedsNewSnapshot). The same applies to each query of a volatile function. A statement also
 //     starts over if a partition has changed before it gets its first row (write.ErrPartitionChanged).
 //   - The first statement of a transaction is repeated in a restarted transaction.
 //   - A whole transaction is repeated if all its statements are in one message, or in one pipeline (pipeline.go).
@@ -68,6 +68,7 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 		if !policy.newTxn || !r.mayRestart(err, policy.alone) || !r.rewind(&before) {
 			return err
 		}
+		r.block.portals.closeSince(before.cursors)
 		if err := r.restart(err, attempt); err != nil {
 			return err
 		}
@@ -94,6 +95,7 @@ type beginning struct {
 	advisory advisory.Mark
 	writes   int
 	files    largeobject.Time
+	cursors  cursorTime
 	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
 	savepoint subtransaction
 	undoes    bool
@@ -105,7 +107,7 @@ func (r *retrier) begin(undoes bool) beginning {
 	s, t := r.state, r.state.Txn.KV
 	b := beginning{
 		output: s.Client.Mark(), notices: r.notifications.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
-		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside,
+		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside, cursors: r.block.portals.now,
 	}
 	if b.undoes {
 		b.savepoint = r.block.beginSubtransaction()
@@ -130,7 +132,8 @@ func (r *retrier) mayStartOver(b *beginning, err error) bool {
 	s, t := r.state, r.state.Txn.KV
 	helps := txn.NeedsNewSnapshot(err) || errors.Is(err, write.ErrPartitionChanged)
 	return helps && s.Ctx.Cause() == nil && s.EndedInside == b.ended && s.Txn.AsOf == 0 &&
-		t != nil && t.Open() && t.Isolation() == kv.ReadCommitted && (b.undoes || t.Writes() == b.writes) && !r.files.MovedSince(b.files)
+		t != nil && t.Open() && t.Isolation() == kv.ReadCommitted && (b.undoes || t.Writes() == b.writes) &&
+		!r.files.MovedSince(b.files) && !r.block.portals.movedSince(b.cursors)
 }
 
 // startOver undoes the effects of a statement within its transaction.
@@ -138,6 +141,7 @@ func (r *retrier) startOver(b *beginning, cause error) error {
 	r.recorder.CountRetry(cause)
 	r.notifications.RollbackTo(b.notices)
 	r.files.CloseSince(b.files)
+	r.block.portals.closeSince(b.cursors)
 	if !b.undoes {
 		return nil
 	}

@@ -15,7 +15,6 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/txn"
 )
 
 // This file implements the parts of routine.Host, except for query.RoutinePlanner.
@@ -44,9 +43,6 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	in.Applying = false
 	if e != nil {
 		in.Firing = append(slices.Clip(in.Firing), e.Table.ID)
-		if e.Trigger.Type&catalog.TriggerBefore == 0 { // the statement has read all its rows
-			in.OwnSnapshots = in.OuterSnapshots
-		}
 		if e.Author != 0 && e.Author != in.UserID && !s.Args.Subscriber { // applyTriggers has chosen the role
 			in = s.WithRole(e.Author, session.FixedRole, in)
 		}
@@ -57,19 +53,13 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	}
 	in.MayEndTransaction = in.MayEndTransaction && f.Procedure && plpgsql && !f.SecurityDefiner && len(f.Settings) == 0
 	in.Stable = f.Volatility != 'v'
-	if !in.Stable {
-		if s.Stable && h.s.executor.HidesWrites() { // the cursors of the calling function must not see the writes
-			if err := h.s.portals.materializeCursors(); err != nil {
-				return err
-			}
-		}
-		defer h.s.executor.ShowWrites()()
-	}
+	defer h.s.executor.EnterCall(in.Stable).Leave()
+	outer := s.Txn.KV.EnterCall()
+	defer func() { s.Txn.KV.LeaveCall(outer) }() // a procedure may end the transaction
 	// PostgreSQL inlines such a function into the query of CREATE TABLE AS, so its names do not find the new table either.
 	if s.Filling != 0 && f.ReturnsSet && in.Stable && !plpgsql && len(f.Settings) == 0 {
 		defer h.s.planner.SkipInPath(s.Filling)()
 	}
-	in.OwnSnapshots, in.OuterSnapshots = in.OwnSnapshots && plpgsql && !in.Stable, false
 	return s.Within(in, f.Settings, body)
 }
 
@@ -137,8 +127,7 @@ type routineTransaction struct {
 	retrier *retrier
 }
 
-func (h routineTransaction) NoteQuery()                           { h.state.Txn.Queried = true }
-func (h routineTransaction) KeepSnapshot(reads bool) (end func()) { return h.state.KeepSnapshot(reads) }
+func (h routineTransaction) NoteQuery() { h.state.Txn.Queried = true }
 
 func (h routineTransaction) Begin() (routine.Subtransaction, error) {
 	// The block must not catch the duplicate key of an earlier statement.
@@ -160,23 +149,15 @@ func (h routineTransaction) EnterBlock() (leave func()) {
 }
 
 func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
-	if err := h.portals.materializeCursors(); err != nil {
-		return err
-	}
-	if !h.state.OwnSnapshots {
+	h.state.Txn.KV.FixSnapshot()
+	if !h.state.Txn.SnapshotMoves() {
+		h.state.Txn.KV.StepStatement() // the first query of a DO block takes the snapshot of the transaction
 		return run()
 	}
 	return h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical())}, func(bool) error {
-		h.state.Txn.KV.FixSnapshot()
 		h.state.Txn.KV.StepStatement()
 		return run()
 	})
-}
-
-func (h routineTransaction) Settle(now bool) {
-	if t := h.state.Txn.KV; !now || t.Settle(h.state.Ctx, txn.ForOutput) != nil {
-		_ = t.Settle(h.state.Ctx, txn.ForLaterOutput) // the first read reports an error
-	}
 }
 
 func (h routineTransaction) MayEnd(commit bool) error {
@@ -224,11 +205,10 @@ func (h routineTransaction) End(commit, chain bool) error {
 type routineCursors struct{ *portals }
 
 func (h routineCursors) CursorExists(name string) bool { return h.named[name] != nil }
-func (h routineCursors) MaterializeCursors() error     { return h.materializeCursors() }
 
 func (h routineCursors) OpenCursor(n *routine.NewCursor) routine.Cursor {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)
-	cur.reads, cur.tables, cur.locks = c.Plan.ReadsTables(), c.Plan.CurrentRows, n.Locks
+	cur.tables, cur.locks = c.Plan.CurrentRows, n.Locks
 	cur.noScroll, cur.looped = n.NoScroll, n.Loop
 	p := &portal{name: n.Name, open: true, text: n.Text, columns: c.Columns, cursor: cur, savepoints: len(h.state.Txn.Savepoints)}
 	h.named[n.Name] = p
@@ -253,10 +233,4 @@ func (c routineCursor) Columns() []types.Field { return fieldsOf(c.p.columns) }
 
 func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {
 	return c.p.cursor.move(st, emit)
-}
-
-func (c routineCursor) Outlive() {
-	if c.Open() && c.portals.executor.HidesWrites() { // the write mark ends with the calling statement
-		_ = c.p.cursor.materialize() // the next FETCH returns the error
-	}
 }

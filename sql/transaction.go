@@ -414,7 +414,6 @@ func (t subtransaction) Release() {
 func (t subtransaction) Rollback(cause error) error {
 	b := t.b
 	b.recorder.AuditRefusal(cause, "") // the client does not get the error
-	_ = b.portals.materializeCursors() // revertTo undoes their writes
 	if err := b.revertTo(context.WithoutCancel(b.state.Ctx), t.depth); err != nil {
 		return err
 	}

@@ -43,8 +43,6 @@ const (
 	needsNoCommit
 	// noSnapshot: PostgreSQL takes no snapshot for it, so the modes of the transaction can still change afterwards.
 	noSnapshot
-	// leavesRows: it neither writes nor moves the snapshot, so suspended queries can continue after it.
-	leavesRows
 	// writes: a read-only transaction refuses it.
 	writes
 	// runsQuery: the server may repeat it like a query. repeatable permits this only together with its transaction.
@@ -94,9 +92,9 @@ func init() {
 	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.SetConstraints) error { return s.utilities.SetConstraints(st) })
 	define(noSnapshot|repeatable|inRoutines, func(s *Session, _ *portal, st *ast.Lock) error { return s.utilities.LockTables(st) })
 
-	define(noSnapshot|leavesRows|inRoutines, func(s *Session, _ *portal, st *ast.Set) error { return s.variables.Set(st) })
-	define(noSnapshot|leavesRows|inRoutines, func(s *Session, _ *portal, st *ast.Reset) error { return s.variables.Reset(st) })
-	define(noSnapshot|leavesRows, func(s *Session, p *portal, st *ast.Show) error {
+	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Set) error { return s.variables.Set(st) })
+	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Reset) error { return s.variables.Reset(st) })
+	define(noSnapshot, func(s *Session, p *portal, st *ast.Show) error {
 		columns, rows, err := s.variables.Show(st)
 		if err != nil {
 			return err
@@ -136,10 +134,10 @@ func init() {
 	copyFrom = &utilityStatement{traits: writes | outlivesRollback, kind: observe.KindCopy, run: copyTo.run}
 
 	define(runsQuery|inRoutines, func(s *Session, p *portal, st *ast.DeclareCursor) error { return s.portals.declareCursor(p, st) })
-	defineTagged(noSnapshot|leavesRows, func(s *Session, p *portal, st *ast.Fetch) (tag, error) {
+	defineTagged(noSnapshot, func(s *Session, p *portal, st *ast.Fetch) (tag, error) {
 		return s.portals.fetch(p, st)
 	}).columns = (*Session).fetchColumns
-	define(noSnapshot|leavesRows|changesSession|inRoutines, func(s *Session, _ *portal, st *ast.CloseCursor) error {
+	define(noSnapshot|changesSession|inRoutines, func(s *Session, _ *portal, st *ast.CloseCursor) error {
 		return s.portals.closeCursor(st)
 	})
 
@@ -302,8 +300,5 @@ func (s *Session) do(st *ast.Do) error {
 		return sqlstate.Shifted(err, int(st.CodePos))
 	}
 	s.state.EnsureTxn()
-	own := s.state.OwnSnapshots
-	s.state.OwnSnapshots = true
-	defer func() { s.state.OwnSnapshots = own }()
 	return s.routines.Do(s.state.EvalContext(nil), code)
 }

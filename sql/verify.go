@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/extension/amcheck"
 	"github.com/spanlite/spanlite/sql/schemachange/maintain"
@@ -78,7 +79,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 
 var _ amcheck.Session = (*Session)(nil)
 
-// VerifyRelation implements amcheck.Session. It reads the snapshot of the running statement.
+// VerifyRelation implements amcheck.Session. It reads the table and the index at one snapshot of its own.
 func (s *Session) VerifyRelation(id catalog.ID, accept func(catalog.Relation, *catalog.Index) error) (problems []error, err error) {
 	kvTxn, ctx, coll := s.state.EnsureTxn(), s.state.Ctx, s.state.Catalog()
 	owner := cmp.Or(coll.ByID(id), coll.Owner(id))
@@ -100,8 +101,14 @@ func (s *Session) VerifyRelation(id catalog.ID, accept func(catalog.Relation, *c
 	if err := accept(rel, ix); err != nil || t == nil {
 		return nil, err
 	}
-	if err := kvTxn.Settle(ctx, txn.ForOutput); err != nil { // a settled snapshot does not move
+	defer kvTxn.LeaveCall(kvTxn.EnterCall())
+	kvTxn.FixSnapshot()
+	kvTxn.StepStatement()
+	if err := kvTxn.Settle(ctx, txn.ForTimestamp); err != nil {
 		return nil, err
+	}
+	if from := t.ReadableFrom(); from > kvTxn.ReadTimestamp() { // the snapshot lacks the entries of a new index
+		return nil, &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: from}
 	}
 	defer s.state.Eval.Suspend()() // the checks evaluate expressions
 	node, session := s.srv.cfg.Schema.Node, s.ddl.session()

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"sort"
 
@@ -44,6 +45,8 @@ type bufferedWrite struct {
 	// amendment is Write.Amend. amendedSeq is then the result of changeSeq for the write that it has replaced.
 	amendment  bool
 	amendedSeq uint32
+	// replacedSeq is the sequence number of the last write that followed a buffered deletion of the key, or 0 (kv.Op.Replaces).
+	replacedSeq uint32
 }
 
 // changeSeq returns the sequence number of the key's last write other than an amendment. It is 0 if that write had left the buffer.
@@ -174,7 +177,12 @@ func (b *writeBuffer) adopt(w bufferedWrite, savepoints []uint32) {
 		b.tail = append(b.tail, w)
 	} else if old, replaced = b.treeFor(w.key).ReplaceOrInsert(w); replaced {
 		b.size -= entryOverhead + int64(len(old.key)+len(old.value))
-		if old.ifAbsent || w.blind {
+		replacedSeq := max(w.replacedSeq, old.replacedSeq)
+		if old.value == nil {
+			replacedSeq = cmp.Or(w.replacedSeq, w.seq)
+		}
+		if old.ifAbsent || w.blind || replacedSeq != w.replacedSeq {
+			w.replacedSeq = replacedSeq
 			w.ifAbsent = w.ifAbsent || old.ifAbsent // the key has not been verified yet
 			w.blind = false                         // the writer only knows of the buffered write
 			b.tree.ReplaceOrInsert(w)
@@ -331,8 +339,8 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 		size += entryOverhead + int64(len(w.key)+len(w.value))
 		op := &ops[i]
 		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent, op.Blind = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent, w.blind
-		if w.value == nil {
-			op.Kind = kv.OpDelete
+		if op.Replaces = w.replacedSeq != 0; w.value == nil {
+			op.Kind, op.Replaces = kv.OpDelete, false
 		}
 		i++
 	}
@@ -410,17 +418,15 @@ func (b *writeBuffer) mergeKeys(dst, stored *kv.Rows, ks [][]byte, maxBytes int6
 	return len(ks)
 }
 
-// upTo returns the writes that a rollback to the savepoint seq would leave in the buffer. They share the memory of b.
+// upTo returns the writes that a rollback to the savepoint seq would leave in the buffer. They share the memory of b, and the nodes of
+// its tree until one side changes them. So the cost depends only on the number of later writes.
 func (b *writeBuffer) upTo(seq uint32) *writeBuffer {
-	past := &writeBuffer{}
-	for w := range b.all {
-		if w.seq <= seq {
-			past.adopt(w, nil)
-		}
-	}
+	past := &writeBuffer{tree: b.index().Clone()}
 	for _, u := range slices.Backward(b.undo[b.undoAfter(seq):]) {
-		if u.exists && u.write.seq <= seq {
-			past.adopt(u.write, nil)
+		if u.exists {
+			past.tree.ReplaceOrInsert(u.write)
+		} else {
+			past.tree.Delete(u.write)
 		}
 	}
 	return past

@@ -41,7 +41,7 @@ type backgroundSpill struct {
 func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
 	var first *kv.Op
 	for i := range ops {
-		if o := &ops[i]; o.Exists && (first == nil || o.Seq < first.Seq) {
+		if o := &ops[i]; o.Result&kv.Exists != 0 && (first == nil || o.Seq < first.Seq) {
 			first = o
 		}
 	}
@@ -74,8 +74,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	s := &backgroundSpill{ops: ops, spans: spansOf(ops, len(ops)), cancel: cancel, done: make(chan struct{})}
 	t.bulk.spilling = s
-	shared := spillMeta(&t.meta, t.savepoints, &t.bulk)
-	db, meta, lockTimeout, crowded := t.db, detachedMeta(&shared), t.opts.LockTimeout.Microseconds(), t.spilled.takeCrowded()
+	db, meta, lockTimeout, crowded := t.db, detachedMeta(&t.meta), t.opts.LockTimeout.Microseconds(), t.spilled.takeCrowded()
 	go func() {
 		defer close(s.done)
 		defer cancel()

@@ -2,6 +2,7 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -19,6 +20,9 @@ import (
 // The first two do not wait, and fail without effect. So the transaction neither reads nor waits with an unverified claim. The lock of a
 // claim has the sequence number of its write, so a rollback to a savepoint releases both or neither.
 //
+// An existing key is a duplicate only if it outlasts its present writer. The writer of a row locks only the row, and removes its index
+// entries when it commits. So the check of an existing entry also waits for the writer of the entry's row (awaitHolder).
+//
 // A bulk claim needs neither a read nor a lock: the leaseholder checks the key when it writes the intent (bulk.go).
 
 // Claimant is the writer of a claim.
@@ -26,6 +30,8 @@ type Claimant interface {
 	// Duplicate returns the error for a key that exists. value is the transaction's value, or nil if it has deleted the key since.
 	// Duplicate may read the transaction.
 	Duplicate(ctx context.Context, key, value []byte) error
+	// Holder returns the key of the row that has an existing key with the given value. It returns nil if the key is that of a row.
+	Holder(key, value []byte) (rowKey []byte, err error)
 }
 
 // claim is a write whose key has not been read yet.
@@ -104,7 +110,7 @@ func (t *Txn) appendClaimReads(ops []kv.Op) []kv.Op {
 	t.requestLocks()
 	for i := range t.claims {
 		c := &t.claims[i]
-		ops = append(ops, kv.Op{Kind: kv.OpGet, Key: c.key, Lock: kv.LockUpdate, Seq: c.seq, MaxBytes: 1})
+		ops = append(ops, kv.Op{Kind: kv.OpGet, Key: c.key, Lock: kv.LockUpdate, IfAbsent: true, Seq: c.seq, MaxBytes: 1})
 	}
 	return ops
 }
@@ -117,8 +123,16 @@ func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
 	claims := t.claims
 	t.claims = nil // Duplicate may send requests
 	failed := claim{seq: claims[0].seq}
-	if failed.failure = t.reading(Snapshot{}).noteKeys(ctx, ops, kv.WaitBlock); failed.failure == nil {
-		at := slices.IndexFunc(ops, func(o kv.Op) bool { return o.Found })
+	r, at := t.reading(Snapshot{}), -1
+	for i := 0; i < len(ops) && at < 0 && failed.failure == nil; i++ {
+		if ops[i].Found {
+			if failed.failure = r.awaitHolder(ctx, &ops[i], claims[i].by); ops[i].Found {
+				at = i
+			}
+		}
+	}
+	r.anyAge = true
+	if failed.failure = cmp.Or(r.noteKeys(ctx, ops, kv.WaitBlock), failed.failure); failed.failure == nil {
 		if at < 0 {
 			clear(claims)
 			t.claims = claims[:0]
@@ -130,6 +144,34 @@ func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
 	clear(claims)
 	t.claims = append(claims[:0], failed)
 	return failed.failure
+}
+
+// awaitHolder repeats the read of a claim that has found its key, after the writer of the key's row has ended.
+func (r *reading) awaitHolder(ctx context.Context, read *kv.Op, by Claimant) error {
+	t := r.t
+	var awaited []byte
+	for {
+		b := t.extraBatch(1)
+		b.Ops[0] = kv.Op{Kind: kv.OpGet, Key: read.Key, Lock: kv.LockUpdate, IfAbsent: true, Seq: read.Seq}
+		if err := r.sendNow(ctx, b); err != nil {
+			return err
+		}
+		if *read = b.Ops[0]; !read.Found {
+			return nil
+		}
+		row, err := by.Holder(read.Key, read.Value)
+		if row == nil || bytes.Equal(row, awaited) || err != nil {
+			return err
+		}
+		awaited, b = row, t.extraBatch(1)
+		b.Ops[0] = kv.Op{Kind: kv.OpGet, Key: row, Lock: kv.LockUpdate, IfAbsent: true, Seq: nextSeq(&t.meta), MaxBytes: 1}
+		if err := r.sendNow(ctx, b); err != nil {
+			return err
+		}
+		if op := &b.Ops[0]; !leftUnlocked(op) {
+			unlockBriefly(ctx, t, []kv.Op{{Kind: kv.OpUnlock, Key: row, UnlockFrom: op.Seq}})
+		}
+	}
 }
 
 // mayCarryClaims reports whether there are claims that another request may verify.

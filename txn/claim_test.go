@@ -25,6 +25,8 @@ type claimant struct{}
 
 func (claimant) Duplicate(_ context.Context, _, value []byte) error { return duplicate(value) }
 
+func (claimant) Holder(_, _ []byte) ([]byte, error) { return nil, nil }
+
 // claim claims each key, with its name as the value.
 func claim(t *testing.T, x *txn.Txn, ks string) {
 	for k := range strings.FieldsSeq(ks) {

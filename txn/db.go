@@ -97,7 +97,7 @@ func NewDB(cfg Config) *DB {
 	rand.Read(seed[:])
 	db.idPrefix = binary.BigEndian.Uint64(seed[:])
 	db.pool.New = func() any {
-		t := &Txn{db: db}
+		t := &Txn{db: db, snapshot: new(snapshotState)}
 		t.committer.txn = t
 		return t
 	}

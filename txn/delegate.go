@@ -211,7 +211,7 @@ func (d *Delegation) Code(c *kv.Coder) {
 		w := &d.writes[i]
 		c.Bytes(&w.key)
 		c.Bytes(&w.value)
-		kv.CodeInts(c, &w.seq, &w.amendedSeq)
+		kv.CodeInts(c, &w.seq, &w.amendedSeq, &w.replacedSeq)
 		c.Bools(&w.ifAbsent, &w.blind, &w.amendment)
 	}
 	for i := range kv.CodeList(c, &d.locks) {

@@ -39,10 +39,11 @@
 // Reads are at ReadTS. A SERIALIZABLE transaction remembers the spans that it has read. Its timestamp must move up
 // if a lock was granted on a newer version, if a read was uncertain, or if the commit timestamp was pushed. Then it
 // verifies that no span has changed in between (refresh.go), and continues at the later timestamp. If a span has
-// changed, the error is a *kv.RetryError. READ COMMITTED takes a new timestamp per statement (StepStatement).
+// changed, the error is a *kv.RetryError. READ COMMITTED takes a new timestamp for each query (StepStatement),
+// also inside a function, whose caller keeps its own (calls.go).
 // REPEATABLE READ keeps its timestamp after the first read or query (FixSnapshot), unless a read was uncertain.
 //
-// The transaction's own snapshot has a state with two parts (settle.go). The first says whether it may still move freely:
+// The active snapshot has a state with two parts (settle.go). The first says whether it may still move freely:
 //
 //	provisional ── StepStatement ──> taken ── a read, FixSnapshot, ForTimestamp ──> fixed
 //	                                   ^── Restart; StepStatement at READ COMMITTED ──┘
@@ -59,7 +60,7 @@
 // A commit takes the present time if it can, so that no earlier snapshot sees it (realtime.go).
 //
 // A lock stands in for a read only while it is held. lagging.go keeps such reads valid afterwards. moved.go finds
-// the rows that have moved to another key while a statement at READ COMMITTED has waited for them.
+// the rows that have moved to another key or were replaced while a statement at READ COMMITTED has waited for them.
 //
 // # Failure
 //

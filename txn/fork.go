@@ -26,8 +26,11 @@ type fork struct{ t *Txn }
 // rejects them if t has changed in the meantime. In each of these cases, the caller reads the keys again with t. So only t moves
 // the snapshot, waits in queues and reports errors.
 func (t *Txn) Fork(at Snapshot, start, end []byte) Fork {
-	if t.status != statusOpen || at != (Snapshot{}) || t.snapshot.binding != fixed || t.snapshot.certainty == due ||
-		t.bulk.spilling != nil || t.buf.any(start, end) || t.locks.hasPremiseNear(start) || t.IsTemporary(start) {
+	if t.status != statusOpen || at.own != nil || at.Unrecorded || t.snapshot.binding != fixed || t.snapshot.certainty == due ||
+		t.bulk.spilling != nil || t.locks.hasPremiseNear(start) || t.IsTemporary(start) {
+		return nil
+	}
+	if r := t.reading(at); r.hidden != nil || r.buf.any(start, end) {
 		return nil
 	}
 	f := t.db.pool.Get().(*Txn)

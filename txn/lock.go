@@ -153,19 +153,20 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 	return t.db.cfg.Sender.Send(ctx, b)
 }
 
-// unlockKeys releases the locks on keys that were taken after seq. The keys are in the order in which they were locked.
+// unlockKeys releases the locks on keys that were taken after seq.
 func (t *Txn) unlockKeys(ctx context.Context, ks [][]byte, seq uint32) error {
 	if len(ks) == 0 || t.meta.Seq == seq {
 		return nil
 	}
-	left := ks
+	if !slices.IsSortedFunc(ks, bytes.Compare) {
+		ks = slices.SortedFunc(slices.Values(ks), bytes.Compare)
+	}
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
-		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
-			if l.Seq <= seq || len(left) == 0 || !bytes.Equal(l.Key, left[0]) {
-				return false
+		return slices.DeleteFunc(locks, func(l kv.LockedKey) (listed bool) {
+			if l.Seq > seq {
+				_, listed = slices.BinarySearchFunc(ks, l.Key, bytes.Compare)
 			}
-			left = left[1:]
-			return true
+			return listed
 		})
 	})
 	b := t.extraBatch(len(ks))

@@ -1,70 +1,186 @@
 package txn
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"errors"
+	"encoding/binary"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// This file finds rows that have moved to another key while a statement was on its way to lock them.
+// This file keeps the identity of a row while a statement is on its way to lock it.
 //
-// At READ COMMITTED, a statement that waits for a row continues with the row's newest version. If the other transaction has
-// changed the primary key or the partition, the old key is empty or holds another row. The statement must not take this for a
-// deletion, because it would skip the row. The other levels fail at any newer version, so they need none of this.
+// At READ COMMITTED, a statement that waits for a row continues with the newest version of that row. PostgreSQL finds it by a chain of
+// pointers. Here a row is stored under its primary key, and the newest version of the key may belong to another row:
 //
-// So a transaction that moves a row also deletes the key keys.Moved of the row's old key. This marker never has a value. Its
-// tombstone commits together with the move, readers do not see it, and garbage collection removes it like any other.
+//	the other transaction                             the waiting statement
+//	DELETE ... WHERE id = 1; INSERT ... VALUES (1)    must skip the row, although key 1 has a value
+//	UPDATE ... SET id = 2 WHERE id = 1                must continue with key 2
+//	UPDATE ... moves the row to another partition     must fail, as in PostgreSQL
 //
-// A statement looks for markers only if it has met a newer version, which may be a deletion or another row. The mover held the
-// row's lock until its commit, and this node's clock has passed that commit (catchUp). So a refresh of the marker from the
-// statement's snapshot to the present fails if the row has moved.
+// So a locking read tells the leaseholder at which timestamp its caller has seen the row (Locking.Since). The leaseholder answers with
+// the timestamp at which the row has ended, if it has: that of the next tombstone, or of the next version that replaces the row
+// (kv.Op.Replaces). An ordinary update costs nothing more.
+//
+// A transaction that moves a row also deletes a marker, whose key says where the row has gone. The marker never has a value. Its
+// tombstone commits together with the move, readers do not see it, and garbage collection removes it like any other. If a row has
+// ended, the read looks for a marker with this timestamp, and then locks the new key in the same way.
+//
+// The other levels fail at any newer version, so they need none of this.
 
-// CheckMoved returns an error if a row in one of the spans has moved after the timestamp since. The result stays true only if
-// the caller has locked the rows. A *kv.RetryError with kv.RetryRowMoved means that the statement finds the row with a new snapshot.
-// A *kv.LeftPartitionError means that the row is in another partition.
-func (t *Txn) CheckMoved(ctx context.Context, at Snapshot, spans []keys.Span, since hlc.Timestamp) error {
-	return t.reading(at).checkMoved(ctx, spans, since)
+// move is the content of a marker. Its key has this format, in which the ID keeps the markers of different transactions apart:
+//
+//	keys.Moved(old key) | transaction ID 16 | left u32 | arrived u32 | new key
+type move struct {
+	// at is the commit timestamp, or 0 for a move of this transaction.
+	at hlc.Timestamp
+	// left and arrived are the sequence numbers at which the row has given up its old key, and has got the new one. They order the moves
+	// of one transaction, in which several rows may pass through the same key.
+	left, arrived uint32
+	// to is empty if the row has left its partition.
+	to keys.Key
 }
 
-func (r *reading) checkMoved(ctx context.Context, spans []keys.Span, since hlc.Timestamp) error {
-	if len(spans) == 0 || r.isolation() != kv.ReadCommitted {
-		return nil
+// MoveMarker returns the key that the transaction m must delete after it has moved a row. to is nil if the row has gone to another
+// partition. left is m.Seq as it was after the deletion of the old key.
+func MoveMarker(m *kv.TxnMeta, from, to keys.Key, left uint32) keys.Key {
+	key := binary.BigEndian.AppendUint32(append(keys.Moved(from), m.ID[:]...), left)
+	return append(binary.BigEndian.AppendUint32(key, m.Seq), to...)
+}
+
+// decodeMove decodes the key of a marker in span.
+func decodeMove(span keys.Span, marker []byte, at hlc.Timestamp) move {
+	rest := marker[len(span.Start)+len(kv.TxnID{}):]
+	return move{at, binary.BigEndian.Uint32(rest), binary.BigEndian.Uint32(rest[4:]), bytes.Clone(rest[8:])}
+}
+
+func markersOf(row keys.Key) keys.Span {
+	prefix := keys.Moved(row)
+	return keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
+}
+
+// nextMove returns the first of the moves with a timestamp that has happened after the sequence number seq.
+func nextMove(moves []move, at hlc.Timestamp, seq uint32) (move, bool) {
+	i := slices.IndexFunc(moves, func(m move) bool { return m.at == at && m.left > seq }) // the keys of markers are in this order
+	if i < 0 {
+		return move{}, false
 	}
-	t, meta := r.t, r.meta()
-	meta.WriteTS = max(meta.WriteTS, t.db.cfg.Clock.Now())
-	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: make([]kv.Op, 0, 2*len(spans))}
-	for _, how := range [...]keys.Move{keys.ToOtherPartition, keys.ToOtherKey} {
-		for _, s := range spans {
-			op := kv.Op{Kind: kv.OpRefresh, Key: keys.Moved(s.Start, how), RefreshFrom: since}
-			if s.End != nil {
-				op.EndKey = keys.Moved(s.End, how)
-			}
-			b.Ops = append(b.Ops, op)
+	return moves[i], true
+}
+
+// committedMoves returns the moves away from each key that have committed at a timestamp or later.
+func (t *Txn) committedMoves(ctx context.Context, rows []keys.Key, from hlc.Timestamp) ([][]move, error) {
+	moves := make([][]move, len(rows))
+	pages, found := make([]Page, len(rows)), make([]kv.Rows, len(rows))
+	for i, row := range rows {
+		pages[i] = Page{Span: markersOf(row), ScanOptions: ScanOptions{Changes: true, Since: from.Prev()}, Rows: &found[i]}
+	}
+	if _, err := t.ReadSpans(ctx, t.Newest(), pages, SpanOptions{}); err != nil {
+		return nil, err
+	}
+	for i := range pages {
+		for key, _, ts, next, ok := found[i].Next(0); ok; key, _, ts, next, ok = found[i].Next(next) {
+			moves[i] = append(moves[i], decodeMove(pages[i].Span, key, ts))
 		}
 	}
-	err := t.db.cfg.Sender.Send(ctx, &b)
-	marker, found := errors.AsType[*kv.RefreshFailedError](err)
-	if !found {
-		return t.failed(err)
-	}
-	row, how := keys.DecodeMoved(marker.Conflict.Key)
-	if how == keys.ToOtherPartition {
-		return &kv.LeftPartitionError{}
-	}
-	return &kv.RetryError{Reason: kv.RetryRowMoved, RetryTS: meta.WriteTS, Conflict: kv.Conflict{Key: row, Since: marker.Conflict.Since}}
+	return moves, nil
 }
 
-// HasMoved reports whether this transaction has moved the row with a key after its write with the number seq. It has the limits of
-// WroteSince.
-func (t *Txn) HasMoved(key keys.Key, seq uint32) bool {
-	return t.WroteSince(keys.Moved(key, keys.ToOtherKey), seq) || t.WroteSince(keys.Moved(key, keys.ToOtherPartition), seq)
+// followRows finds and locks the rows of reads that have ended because they have moved. It sets their results.
+func (r *reading) followRows(ctx context.Context, reads []Read) error {
+	var ended []*Read
+	var rows []keys.Key
+	first := hlc.Max
+	for i := range reads {
+		if k := &reads[i]; k.ended != 0 {
+			ended, rows, first = append(ended, k), append(rows, k.Key), min(first, k.ended)
+		}
+	}
+	moves, err := r.t.committedMoves(ctx, rows, first)
+	for i := 0; i < len(ended) && err == nil; i++ {
+		err = r.followRow(ctx, ended[i], moves[i])
+	}
+	return err
 }
 
-// vanished reports whether the row of a locking OpGet may have moved: another transaction has deleted it after the snapshot. A read
-// with SKIP LOCKED may skip such a row.
-func (r *reading) vanished(lock Locking, op *kv.Op) bool {
-	return !op.Found && op.TS > r.timestamp() && op.Result&kv.OwnWrite == 0 && r.presentOnly(lock) && lock.Wait != kv.WaitSkipLocked
+// followRow is followRows for one read. moves are those away from its key.
+func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
+	var last move
+	for {
+		m, ok := nextMove(moves, k.ended, last.arrived)
+		if !ok {
+			break
+		}
+		if last = m; len(m.to) == 0 {
+			return &kv.LeftPartitionError{}
+		}
+		further, err := r.t.committedMoves(ctx, []keys.Key{m.to}, k.ended)
+		if err != nil {
+			return err
+		}
+		moves = further[0]
+	}
+	if last.to == nil {
+		return nil // the row was deleted
+	}
+	lock := Locking{Strength: k.Lock.Strength, Wait: k.Lock.Wait, NoWrite: k.Lock.NoWrite, Since: k.ended}
+	there := []Read{{Key: last.to, Lock: lock, NoValue: k.NoValue}}
+	if err := r.t.ReadKeys(ctx, r.at, there, KeyOptions{}); err != nil { // this follows the moves of later transactions
+		return err
+	}
+	if row := cmp.Or(there[0].Moved, &there[0]); bytes.Equal(row.Key, k.Key) {
+		k.Found, k.Locked, k.Value, k.TS = row.Found, row.Locked, row.Value, row.TS
+	} else {
+		k.Moved = row
+	}
+	return nil
+}
+
+// FindRow returns the present key of a row that had the given key at the sequence number seq. It returns nil if this transaction has
+// replaced the row since then, or has moved it to another partition. It has the limits of WroteSince.
+//
+// With a lock, FindRow also follows the changes of other transactions since lock.Since. It fails with kv.RetryRowMoved if the row has got
+// a key that the active snapshot lacks.
+func (t *Txn) FindRow(ctx context.Context, key keys.Key, seq uint32, lock Locking) (keys.Key, error) {
+	if lock.Strength != kv.LockNone {
+		read := []Read{{Key: key, Lock: lock, NoValue: true}}
+		if err := t.ReadKeys(ctx, Snapshot{}, read, KeyOptions{}); err != nil {
+			return nil, err
+		}
+		switch k := &read[0]; {
+		case k.Moved != nil && k.Moved.TS > t.meta.ReadTS:
+			return nil, &kv.RetryError{Reason: kv.RetryRowMoved, RetryTS: k.Moved.TS, Conflict: kv.Conflict{Key: key}}
+		case k.Moved != nil:
+			key = k.Moved.Key
+		case k.ended != 0 && !k.Found:
+			return nil, nil
+		}
+	}
+	buf := &t.buf
+	if t.IsTemporary(key) {
+		buf = &t.temp.recent
+	}
+	for {
+		var moves []move
+		span := markersOf(key)
+		buf.ascend(span.Start, span.End, func(w bufferedWrite) bool {
+			moves = append(moves, decodeMove(span, w.key, 0))
+			return true
+		})
+		m, ok := nextMove(moves, 0, seq)
+		if !ok {
+			break
+		}
+		if key, seq = m.to, m.arrived; len(key) == 0 {
+			return nil, nil
+		}
+	}
+	if w, _ := buf.get(key); w.replacedSeq > seq {
+		return nil, nil
+	}
+	return key, nil
 }

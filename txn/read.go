@@ -3,6 +3,7 @@ package txn
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -18,14 +19,20 @@ type Reader interface {
 type Locking struct {
 	Strength kv.LockStrength
 	Wait     kv.WaitPolicy
-	// Present means that ReadKeys does not lock absent keys, and does not wait if another transaction has locked them. It has
-	// an effect only at READ COMMITTED. It is for rows of tables: the read fails if a row has moved since the snapshot (CheckMoved).
+	// Present means that the read is for the rows of a table that exist in its snapshot. It neither locks other keys nor returns them,
+	// and ReadKeys does not wait for their locks. Since is for a caller that has already seen its rows, at this timestamp.
+	//
+	// At READ COMMITTED, a lock returns the newest version. Both make sure that this is a version of the same row (moved.go).
+	// SERIALIZABLE ignores both.
 	Present bool
+	Since   hlc.Timestamp
 	// NoWrite means that the caller does not lock the rows in order to write them (kv.Op.NoWrite).
 	NoWrite bool
 	// IfAbsent means that ReadKeys does not lock a key that exists. It still waits for a transaction that writes the key, and returns the
-	// newest value. It excludes Present and WaitSkipLocked, and needs a single key or KeyOptions.Try.
+	// newest value. It excludes Present and WaitSkipLocked.
 	IfAbsent bool
+	// AnyAge adds to IfAbsent that a key may exist although the snapshot lacks it. REPEATABLE READ would otherwise fail.
+	AnyAge bool
 	// Early means that ReadKeys of a single row does not wait for an update that is being replicated. With LockNoKeyUpdate, it returns
 	// the new value as a premise: the caller must reveal nothing about it before VerifyClaims or Commit has succeeded. Without a lock,
 	// it may return the old value, at READ COMMITTED.
@@ -43,6 +50,8 @@ type reading struct {
 	// only a rollback hides intents.
 	buf    *writeBuffer
 	hidden []kv.SeqRange
+	// anyAge is Locking.AnyAge.
+	anyAge bool
 }
 
 func (t *Txn) reading(at Snapshot) *reading {
@@ -58,12 +67,9 @@ func (r *reading) hideWrites() {
 	if m.t != t {
 		return
 	}
-	if m.buf == nil {
-		m.buf = t.buf.upTo(m.at.seq)
-	}
-	r.buf = m.buf
-	if !t.spilled.empty() {
-		r.hidden = ignoredAfter(&t.meta, m.at.seq)
+	r.buf = m.buffer()
+	if m.spilled && m.at.seq < t.meta.Seq {
+		r.hidden = append(slices.Clip(t.meta.IgnoredSeqs), kv.SeqRange{From: m.at.seq + 1, To: t.meta.Seq})
 	}
 }
 

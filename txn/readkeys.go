@@ -27,7 +27,11 @@ type Read struct {
 	TS            hlc.Timestamp
 	// Withheld is the size of a value that did not fit into the answer, or 0. The caller gets it by passing the Read again.
 	Withheld int64
+	// Moved is set if a locking read has followed its row to another key. It has the results for that key, and Found is false.
+	Moved *Read
 
+	// ended is the timestamp at which the row has left Key, or 0 (moved.go).
+	ended hlc.Timestamp
 	// sent says that the read has an operation in the batch, and seq is the sequence number of its lock. buffered says that the
 	// transaction's own write is the result.
 	seq            uint32
@@ -66,23 +70,29 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 		return err
 	}
 	r, before, lock := t.reading(at), t.meta.Seq, reads[0].Lock
-	wait, present := lock.Wait, r.presentOnly(lock)
-	if opt.Try || present && wait == kv.WaitBlock {
-		wait = kv.WaitError
-	}
-	if err = r.keys(ctx, reads, opt, wait); present && !opt.Try && isLocked(err) {
-		err = r.awaitPresent(ctx, reads, before)
+	switch r.anyAge = lock.AnyAge; {
+	case opt.Try:
+		err = r.keys(ctx, reads, opt, kv.WaitError)
+	case r.presentOnly(lock):
+		err = r.lockPresent(ctx, reads, opt)
+	default:
+		err = r.keys(ctx, reads, opt, lock.Wait)
 	}
 	if err != nil {
 		return err
 	}
 	var absent [][]byte
+	ended := false
 	for i := range reads {
-		if k := &reads[i]; k.sent && k.Locked && !k.Found && r.presentOnly(k.Lock) {
+		k := &reads[i]
+		if ended = ended || k.ended != 0; k.sent && k.Locked && !k.Found && (r.presentOnly(k.Lock) || k.ended != 0) {
 			absent, k.Locked = append(absent, k.Key), false
 		}
 	}
-	return t.unlockKeys(ctx, absent, before)
+	if err := t.unlockKeys(ctx, absent, before); err != nil || !ended || lock.Wait == kv.WaitSkipLocked {
+		return err
+	}
+	return r.followRows(ctx, reads)
 }
 
 // keys is one round of ReadKeys.
@@ -108,18 +118,14 @@ func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait k
 	if value := b.Ops[0].Value; opt.Borrow && value != nil {
 		r.t.scratch.value = value
 	}
-	var gone []keys.Span
 	for k, op := range answers(reads, b.Ops) {
 		k.Locked = k.Lock.Strength != kv.LockNone && !skipped(op, wait) && !leftUnlocked(op)
 		if !k.buffered || skipped(op, wait) {
 			k.take(op)
-			if r.vanished(k.Lock, op) {
-				gone = append(gone, keys.Span{Start: k.Key})
-			}
 		}
 		op.Value = nil // free the memory
 	}
-	return r.checkMoved(ctx, gone, r.timestamp())
+	return nil
 }
 
 // requestKeys answers reads from the buffer, and returns a batch for those that need a request.
@@ -131,6 +137,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 		k := &reads[i]
 		size := cmp.Or(k.Withheld, share)
 		k.Locked, k.TS, k.Withheld, k.seq, k.sent, k.buffered = false, 0, 0, 0, false, false
+		k.Moved, k.ended = nil, 0
 		if t.IsTemporary(k.Key) {
 			if err := r.temporaryKey(k, &room); err != nil {
 				return nil, err
@@ -151,7 +158,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 			continue
 		}
 		op := &b.Ops[n]
-		op.Kind, op.Key, op.IfAbsent = kv.OpGet, k.Key, k.Lock.IfAbsent && !k.buffered && (opt.Try || len(reads) == 1)
+		op.Kind, op.Key, op.IfAbsent = kv.OpGet, k.Key, k.Lock.IfAbsent && !k.buffered
 		switch {
 		case k.NoValue || k.buffered:
 			op.MaxBytes = 1
@@ -162,6 +169,11 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 		}
 		if err := t.prepareLock(op, k.Lock); err != nil {
 			return nil, err
+		}
+		if op.RefreshFrom = k.Lock.Since; r.isolation() != kv.ReadCommitted {
+			op.RefreshFrom = 0
+		} else if r.presentOnly(k.Lock) {
+			op.RefreshFrom = r.timestamp()
 		}
 		k.sent, k.seq, n = true, op.Seq, n+1
 	}
@@ -203,7 +215,13 @@ func (k *Read) take(op *kv.Op) {
 	if op.Result&kv.OwnWrite == 0 {
 		k.TS = op.TS
 	}
+	if k.ended = op.PushedTS; k.ended != 0 {
+		k.miss()
+	}
 }
+
+// miss makes k a read that has found nothing.
+func (k *Read) miss() { k.Found, k.Value, k.Withheld = false, nil, 0 }
 
 // needsNoRequest reports whether the buffered write own answers a read of its key. A read with Present relies on no lock if the
 // transaction has deleted the key: the result is the same with any lock, and the deletion locks the key at the commit.
@@ -248,7 +266,7 @@ func (r *reading) noteKeys(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy)
 			r.t.noteLock(op.Key, op.TS, op)
 		}
 		protected = protected && preventsWrites(op.Lock) && !leftUnlocked(op)
-		if op.TS > newest {
+		if op.TS > newest && !(r.anyAge && op.Found && r.isolation() == kv.RepeatableRead) {
 			newest, newestKey = op.TS, op.Key
 		}
 	}
@@ -293,42 +311,92 @@ func (r *reading) readAgain(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy
 	return r.noteKeys(ctx, b.Ops, kv.WaitBlock)
 }
 
-// presentOnly reports whether a read locks only the keys that exist. At levels above READ COMMITTED, absent keys stay locked, so
-// that they stay absent.
+// presentOnly reports whether a read locks only the keys that exist. At SERIALIZABLE, absent keys stay locked, so that they stay
+// absent. The first read of REPEATABLE READ waits for any key, because its snapshot can still move to the newest version.
 //
 // A read locks its key before it knows whether the key exists, because a separate check would cost another round trip. But a statement
 // that finds no row must not wait for a transaction that inserts one, and must not make it wait. Otherwise they could deadlock
 // although they do not in PostgreSQL. So such a read does not wait at first, and releases the locks on absent keys afterwards.
 func (r *reading) presentOnly(lock Locking) bool {
-	return lock.Present && lock.Strength != kv.LockNone && r.isolation() == kv.ReadCommitted
+	level := r.isolation()
+	return lock.Present && lock.Strength != kv.LockNone && (level == kv.ReadCommitted || level == kv.RepeatableRead && r.t.snapshot.binding == fixed)
 }
 
-// awaitPresent repeats reads with presentOnly that have met a lock. It waits only for the keys that exist in the snapshot. before is the
-// sequence number before the first attempt.
-func (r *reading) awaitPresent(ctx context.Context, reads []Read, before uint32) error {
-	probes, ks := make([]Read, len(reads)), make([][]byte, len(reads))
-	for i, k := range reads {
-		probes[i], ks[i] = Read{Key: k.Key, Lock: Locking{Early: k.Lock.Early}, NoValue: true}, k.Key
+// lockPresent implements ReadKeys with presentOnly.
+func (r *reading) lockPresent(ctx context.Context, reads []Read, opt KeyOptions) error {
+	before, lock, sent := r.t.meta.Seq, reads[0].Lock, r.timestamp()
+	wait := lock.Wait
+	if wait == kv.WaitBlock {
+		wait = kv.WaitError
 	}
-	if len(reads) > 1 { // the attempt may have locked the other keys
-		if err := r.t.unlockKeys(ctx, ks, before); err != nil {
+	err := r.keys(ctx, reads, opt, wait)
+	if retry, ok := errors.AsType[*kv.RetryError](err); isLocked(err) || ok && retry.Reason == kv.RetryWriteTooOld {
+		return r.awaitPresent(ctx, reads, before, ok || len(reads) > 1)
+	} else if err != nil {
+		return err
+	}
+	// A newer version may belong to a row that was inserted after the snapshot. An early read has not waited, and is the first read of
+	// its statement. So it may count as a statement that has begun later.
+	var newer []int
+	for i := range reads {
+		if k := &reads[i]; k.TS > sent && k.Locked && (k.ended != 0 || k.Found && !lock.Early) {
+			newer = append(newer, i)
+		}
+	}
+	return repeatSome(reads, newer, func(some []Read) error {
+		found, err := r.inSnapshot(ctx, some)
+		if err != nil || r.timestamp() == sent {
 			return err
 		}
+		return r.lockAgain(ctx, some, found) // the probe was uncertain, so the rows are those of a later snapshot
+	})
+}
+
+// inSnapshot returns the positions of the reads whose keys exist in the snapshot. The other reads then have found nothing.
+func (r *reading) inSnapshot(ctx context.Context, reads []Read) (found []int, err error) {
+	probes := make([]Read, len(reads))
+	for i, k := range reads {
+		probes[i] = Read{Key: k.Key, Lock: Locking{Early: k.Lock.Early}, NoValue: true}
 	}
 	probing := *r
 	probing.at.Unrecorded = true
 	if err := probing.keys(ctx, probes, KeyOptions{}, kv.WaitBlock); err != nil {
-		return err
+		return nil, err
 	}
-	var found []int
 	for i := range probes {
-		if probes[i].Found {
+		if k := &reads[i]; probes[i].Found {
 			found = append(found, i)
 		} else {
-			r.noteRead(ks[i], nil) // the statement relies on the absence
+			k.ended = 0
+			k.miss()
+			r.noteRead(k.Key, nil) // the statement relies on the absence
 		}
 	}
-	return repeatSome(reads, found, func(some []Read) error { return r.keys(ctx, some, KeyOptions{}, some[0].Lock.Wait) })
+	return found, nil
+}
+
+// lockAgain repeats the reads at some positions, and waits for their locks.
+func (r *reading) lockAgain(ctx context.Context, reads []Read, positions []int) error {
+	return repeatSome(reads, positions, func(some []Read) error { return r.keys(ctx, some, KeyOptions{}, some[0].Lock.Wait) })
+}
+
+// awaitPresent repeats reads with presentOnly that have met a lock, or a version that is too new for REPEATABLE READ. It locks only the
+// keys that exist in the snapshot. before is the sequence number before the first attempt, and unlock says that this may have left locks.
+func (r *reading) awaitPresent(ctx context.Context, reads []Read, before uint32, unlock bool) error {
+	if unlock {
+		ks := make([][]byte, len(reads))
+		for i := range reads {
+			ks[i] = reads[i].Key
+		}
+		if err := r.t.unlockKeys(ctx, ks, before); err != nil {
+			return err
+		}
+	}
+	found, err := r.inSnapshot(ctx, reads)
+	if err != nil {
+		return err
+	}
+	return r.lockAgain(ctx, reads, found)
 }
 
 // repeatSome passes the reads at some positions to read, and stores their results in reads.
@@ -368,7 +436,7 @@ func (r *reading) try(ctx context.Context, b *kv.Batch, reads []Read) error {
 	for k, op := range answers(reads, b.Ops) {
 		tooLarge := op.Withheld != 0 && !k.NoValue && !k.buffered
 		tooNew := op.TS > r.timestamp() && r.isolation() != kv.ReadCommitted
-		ok = ok && !tooLarge && !tooNew && !r.vanished(k.Lock, op)
+		ok = ok && !tooLarge && !tooNew && op.PushedTS == 0
 	}
 	if claimed := b.Ops[n:]; ok {
 		b.Ops = b.Ops[:n]

@@ -8,7 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// readSet has the reads that must still be valid if the snapshot moves. At READ COMMITTED, these are the reads of the statement,
+// readSet has the reads that must still be valid if the snapshot moves. At READ COMMITTED, these are the reads of the active query,
 // and otherwise all reads of the transaction. If there are too many spans, neighbouring ones are joined. This is safe, because
 // more is verified than was read.
 type readSet struct {
@@ -78,7 +78,7 @@ func (r *reading) noteRead(start, end []byte) {
 	}
 	mem := &t.mem
 	if t.meta.Isolation != kv.Serializable {
-		mem = &t.stepMem
+		mem = &t.snapshot.mem
 	}
 	t.reads.add(mem, start, end, t.db.cfg.ReadSpansMax)
 }
@@ -135,7 +135,7 @@ func (r *sortedReads) flush() {
 func (r *reading) notePoint(key []byte, s kv.LockStrength) {
 	t := r.t
 	// At REPEATABLE READ, the snapshot can still move after a rollback to a savepoint has released the lock.
-	if s < kv.LockNoKeyUpdate || t.meta.Isolation == kv.RepeatableRead && len(t.savepoints) > 0 {
+	if s < kv.LockNoKeyUpdate || t.meta.Isolation == kv.RepeatableRead && t.mayRollBack() {
 		r.noteRead(key, nil)
 		return
 	}
@@ -166,7 +166,7 @@ func (r *reading) notePoint(key []byte, s kv.LockStrength) {
 // forgetWritten removes the locked reads of keys that the transaction has written. It does nothing while there is a savepoint,
 // because a rollback could undo the write.
 func (t *Txn) forgetWritten() {
-	if len(t.savepoints) > 0 || t.buf.len() == 0 {
+	if t.mayRollBack() || t.buf.len() == 0 {
 		return
 	}
 	written := func(key keys.Key) bool {

@@ -24,6 +24,9 @@ type ScanOptions struct {
 	MaxRows  int64
 	MaxBytes int64
 	Lock     Locking
+	// Moved is asked about the new key of each row that a locking scan has followed there (moved.go). If it returns true, the row
+	// keeps its place in the page, with the new key. It may be nil.
+	Moved func(key []byte) bool
 	// Since skips rows that were committed at or before this timestamp.
 	Since hlc.Timestamp
 	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. SharedSnapshot must have accepted the span.
@@ -113,7 +116,7 @@ func (t *Txn) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 	}
 	r := t.reading(at)
 	pages = r.findWrites(pages, opt)
-	before := *pages[0].Rows
+	before, seq := *pages[0].Rows, t.meta.Seq
 	b, err := r.requestPages(pages, opt)
 	if err == nil && len(b.Ops) > 0 {
 		err = r.send(ctx, b)
@@ -143,6 +146,9 @@ func (t *Txn) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 		p.Count, p.Resume, p.Rest = op.Rows.Count-had.Count, op.Resume, op.Rest
 		if op.Lock != kv.LockNone {
 			invariant.Check(len(pages) == 1, "a locking page can move the snapshot past the other pages")
+			if r.presentOnly(p.Lock) && op.TS > r.timestamp() {
+				return 1, r.lockRowsOfSnapshot(ctx, p, op, had, before, seq)
+			}
 			if err := r.noteLockedPage(ctx, p, op, len(had.Buf)); err != nil {
 				return 0, err
 			}
@@ -296,13 +302,54 @@ func (r *reading) noteLockedPage(ctx context.Context, p *Page, op *kv.Op, offset
 		return nil
 	}
 	read := p.covered()
-	if r.presentOnly(p.Lock) && op.TS > sent {
-		if err := r.checkMoved(ctx, []keys.Span{read}, sent); err != nil {
-			return err
-		}
-	}
 	r.noteRead(read.Start, read.End)
 	return nil
+}
+
+// lockRowsOfSnapshot repeats a locking scan with presentOnly whose span has changed since the snapshot. The scan has locked and returned
+// the newest rows. But the statement must get the newest versions of the rows in its snapshot, wherever they are now, and no others.
+//
+// had is op.Rows before the scan, before is p.Rows, and seq is the sequence number at that time.
+func (r *reading) lockRowsOfSnapshot(ctx context.Context, p *Page, op *kv.Op, had, before kv.Rows, seq uint32) error {
+	t, view := r.t, r.t.At(r.at)
+	surplus := map[string]bool{}
+	for key, _, ts, next, ok := op.Rows.Next(len(had.Buf)); ok; key, _, ts, next, ok = op.Rows.Next(next) {
+		t.noteLock(key, ts, op)
+		surplus[string(key)] = true
+	}
+	t.db.cfg.Clock.Update(op.TS)
+	p.Resume = bytes.Clone(p.Resume)
+	var seen kv.Rows
+	span := p.covered()
+	resume, err := view.Scan(ctx, span.Start, span.End, ScanOptions{Reverse: p.Reverse, MaxRows: p.MaxRows, MaxBytes: p.MaxBytes}, &seen)
+	if err != nil {
+		return err
+	}
+	if resume != nil {
+		p.Resume = bytes.Clone(resume)
+	}
+	ks := make([][]byte, 0, seen.Count)
+	for key := range seen.Pairs {
+		ks = append(ks, key)
+	}
+	lock := p.Lock
+	lock.Present, lock.Since = false, r.timestamp()
+	p.Rows.Buf, p.Rows.Count = p.Rows.Buf[:len(before.Buf)], before.Count
+	err = view.GetMoved(ctx, ks, lock, p.Moved, func(i int, value []byte, ts hlc.Timestamp) error {
+		if value != nil {
+			p.Rows.Append(ks[i], value, ts)
+			delete(surplus, string(ks[i]))
+		}
+		return nil
+	})
+	if p.Count = p.Rows.Count - before.Count; err != nil {
+		return err
+	}
+	ks = ks[:0]
+	for key := range surplus {
+		ks = append(ks, []byte(key))
+	}
+	return t.unlockKeys(ctx, ks, seq)
 }
 
 // takeRows appends the stored rows to the page, merged with the buffered writes.

@@ -11,10 +11,17 @@ import (
 )
 
 // moveUp is like moveTo, but moves to the present time if that is later. This may make the next move unnecessary.
+//
+// At READ COMMITTED, it stops at the end of the uncertainty interval. The query may have waited for a lock in a function, and
+// must not see what was committed during that wait.
 func (t *Txn) moveUp(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
 	clock := t.db.cfg.Clock
 	clock.Update(ts)
-	return t.moveTo(ctx, max(ts, clock.Now(), t.meta.ReadTS), reason, conflict)
+	now := clock.Now()
+	if t.meta.Isolation == kv.ReadCommitted {
+		now = min(now, t.meta.UncertaintyLimit)
+	}
+	return t.moveTo(ctx, max(ts, now, t.meta.ReadTS), reason, conflict)
 }
 
 // moveTo moves the snapshot to ts. If the transaction has read nothing, this is always possible. Otherwise, no span that
@@ -100,6 +107,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 func (t *Txn) Advance(ctx context.Context) error {
 	now := t.db.cfg.Clock.Now()
 	if t.meta.Isolation == kv.ReadCommitted {
+		t.leaveCallerAlone()
 		t.setReadTS(now)
 		return nil
 	}

@@ -8,15 +8,6 @@ import (
 	"github.com/spanlite/spanlite/kv/invariant"
 )
 
-// snapshotState is the state of the transaction's own snapshot, which is at ReadTS. doc.go draws the transitions.
-type snapshotState struct {
-	observed  kv.Observations
-	binding   binding
-	certainty certainty
-	// stale is true if StepStale has taken the snapshot.
-	stale bool
-}
-
 // binding says how much depends on the timestamp of a snapshot.
 type binding uint8
 
@@ -42,18 +33,13 @@ func (s *snapshotState) renew(b binding) {
 	}
 }
 
-// StepStatement starts a new statement. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
+// StepStatement starts a new query. At READ COMMITTED, it takes a new snapshot. At other levels, it does so only if nothing
 // was read yet, because the snapshot is taken by the first statement and not by BEGIN. It reports whether it has taken one.
 func (t *Txn) StepStatement() bool {
 	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.binding == fixed {
 		return false
 	}
-	t.setReadTS(t.db.cfg.Clock.Now())
-	t.snapshot.renew(taken)
-	if t.meta.Isolation != kv.Serializable {
-		t.reads.reset()
-		t.stepMem.reset()
-	}
+	t.beginSnapshot(t.db.cfg.Clock.Now())
 	return true
 }
 
@@ -84,7 +70,8 @@ func (t *Txn) KeepsSnapshot() bool {
 type Purpose uint8
 
 const (
-	// ForOutput precedes the first rows for the client, because a statement cannot restart after them.
+	// ForOutput precedes the first rows for the client, because a statement cannot restart after them. It also applies to the
+	// snapshots of the callers.
 	ForOutput Purpose = iota
 	// ForOrder only puts the snapshot above all transactions that have ended. SERIALIZABLE needs this to be strict.
 	ForOrder
@@ -93,7 +80,7 @@ const (
 	// ForStatements prepares the snapshot for several statements. It then has all earlier commits, and no later one (realtime.go).
 	// READ COMMITTED and snapshots in the past need nothing.
 	ForStatements
-	// ForTimestamp lets the caller show the timestamp. It applies to all levels, and also fixes the snapshot.
+	// ForTimestamp lets the caller show or keep the timestamp. It applies to all levels, and also fixes the snapshot.
 	ForTimestamp
 )
 
@@ -103,21 +90,22 @@ const (
 // For this, Settle waits until the end of the uncertainty interval has passed, and moves the snapshot there. It asks no other node for
 // the time. If an earlier read is not valid at the new snapshot, it returns an error for which NeedsNewSnapshot is true.
 func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
-	switch s := &t.snapshot; {
+	switch s := t.snapshot; {
 	case t.status != statusOpen:
 	case why == ForLaterOutput:
 		s.certainty = max(s.certainty, due)
-	case why == ForOutput, why == ForOrder:
-		if s.certainty == due {
-			s.certainty = open
-		}
-		if why == ForOrder {
-			err = t.endUncertainty(ctx)
-		} else if !t.Settled() {
-			err = t.awaitClocks(ctx, nearWaitMax)
+	case why == ForOrder:
+		s.noLongerDue()
+		err = t.endUncertainty(ctx)
+	case why == ForOutput:
+		err = t.settleActive(ctx)
+		for caller := s.caller; caller != nil && err == nil; caller = caller.caller {
+			t.activate(caller)
+			err = t.settleActive(ctx)
+			t.activate(s)
 		}
 	case why == ForTimestamp:
-		if err = t.Settle(ctx, ForOutput); err == nil {
+		if err = t.settleActive(ctx); err == nil {
 			s.binding = fixed
 		}
 	case s.certainty != held && !s.stale && t.meta.Isolation != kv.ReadCommitted && t.opts.AsOf.IsZero():
@@ -128,9 +116,27 @@ func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
 	return err
 }
 
+// settleActive ends the uncertainty of the active snapshot, and keeps later commits out of it if that is cheap.
+func (t *Txn) settleActive(ctx context.Context) error {
+	if t.snapshot.noLongerDue(); t.meta.UncertaintyLimit <= t.meta.ReadTS {
+		return nil
+	}
+	return t.awaitClocks(ctx, nearWaitMax)
+}
+
+func (s *snapshotState) noLongerDue() {
+	if s.certainty == due {
+		s.certainty = open
+	}
+}
+
 // Settled reports whether Settle has nothing to do for ForOutput.
 func (t *Txn) Settled() bool {
-	return t.status != statusOpen || t.meta.UncertaintyLimit <= t.meta.ReadTS
+	settled := t.meta.UncertaintyLimit <= t.meta.ReadTS
+	for s := t.snapshot.caller; s != nil; s = s.caller {
+		settled = settled && s.limit <= s.ts
+	}
+	return settled || t.status != statusOpen
 }
 
 // endUncertainty moves the snapshot to the end of its uncertainty interval.

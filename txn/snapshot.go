@@ -1,30 +1,35 @@
 package txn
 
 import (
+	"bytes"
+	"context"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// Snapshot says what a read sees. The zero value is the transaction's own snapshot with all of its writes. DESIGN.md shows why
-// the other values keep the isolation levels intact.
+// Snapshot says what a read sees: the versions up to a timestamp, and the transaction's own writes up to a mark. The zero value
+// reads at the active timestamp (calls.go), and sees all own writes. DESIGN.md shows why the other values keep the isolation levels
+// intact.
 type Snapshot struct {
 	// Writes, if set, hides the writes that the transaction has made after the mark. The mark of another transaction hides nothing.
 	Writes Mark
 	// Unrecorded leaves the read out of the read set, so it need not be valid at the commit. The caller may only rely on rows that
 	// it reads again with a lock. It must also check whether the locking read has moved the snapshot.
 	Unrecorded bool
-	// own is nil if the read uses the timestamp of the transaction.
+	// own is nil if the read uses the active timestamp.
 	own *ownTime
 }
 
-// ownTime is a read timestamp apart from that of the transaction. Its reads are unrecorded, and follow the rules of READ COMMITTED.
+// ownTime is a read timestamp apart from the active one. Its reads are unrecorded, and follow the rules of READ COMMITTED.
 type ownTime struct {
 	// Values in (ts, limit] are uncertain.
 	ts, limit hlc.Timestamp
 	observed  kv.Observations
 	used      bool
+	// stale is as in snapshotState.
+	stale bool
 }
 
 // Timestamp returns the timestamp of reads at s, in the transaction m. A read can move it.
@@ -64,53 +69,116 @@ func (t *Txn) Newest() Snapshot {
 	return Snapshot{own: own}
 }
 
-// Frozen returns a snapshot that sees neither later writes of the transaction, nor the later snapshots of READ COMMITTED. The caller
-// should close its Writes. At READ COMMITTED, its reads are never uncertain. So the caller must call Settle first, unless the statement has
+// Frozen returns the active timestamp and a mark as a snapshot that later statements do not change. A cursor keeps such a
+// snapshot between its fetches. Above READ COMMITTED, all queries share the timestamp of the transaction, so only the mark matters.
+//
+// At READ COMMITTED, the reads of a frozen snapshot are never uncertain. So the caller must call Settle first, unless the query has
 // already read the same keys.
-func (t *Txn) Frozen() Snapshot {
-	s := Snapshot{Writes: t.Mark()}
-	if t.meta.Isolation == kv.ReadCommitted && t.opts.AsOf.IsZero() {
-		s.own = &ownTime{ts: t.meta.ReadTS, limit: t.meta.ReadTS, used: true}
+func (t *Txn) Frozen(writes Mark) Snapshot {
+	s := Snapshot{Writes: writes}
+	if t.takesSnapshots() {
+		s.own = &ownTime{ts: t.meta.ReadTS, limit: t.meta.ReadTS, used: true, stale: t.snapshot.stale}
 	}
 	return s
 }
 
-// Mark is a position in the writes of a transaction. A rollback to an earlier savepoint makes it invalid, and so does Restart.
+// Mark is a position in the writes of a transaction, like a command ID in PostgreSQL. It ends with its transaction, and with Restart.
 type Mark interface {
-	// Changed reports whether the transaction has written a key since the mark. It misses spilled writes.
-	Changed(key []byte) bool
-	// Spilled reports whether writes have left the buffer since the mark.
-	Spilled() bool
-	// Close releases the writes that only the mark needs. The end of the transaction does this, too.
+	// Changed reports whether the transaction has written a key since the mark. The key must have had a value at the mark.
+	// Changed sends a request only if writes have spilled since then.
+	Changed(ctx context.Context, key []byte) (bool, error)
+	// Share adds an owner, who must call Close too. It returns the mark.
+	Share() Mark
+	// Close releases the replaced writes that only the mark needs, once all owners have called it.
 	Close()
 }
 
 // mark is a savepoint, so the buffer and the intents keep the writes that later ones replace.
 type mark struct {
-	t  *Txn
-	at Savepoint
-	// buf has the buffered writes up to the mark. A spill sets it to nil, because it frees their memory.
-	buf     *writeBuffer
+	// t is nil once the mark has ended.
+	t      *Txn
+	at     Savepoint
+	owners int
+	// past has the buffered writes up to the mark. Most marks never need it, so the first read after a later write builds it. A spill
+	// and a rollback set it to nil.
+	past *writeBuffer
+	// spilled says that writes have left the buffer since the mark.
 	spilled bool
 }
 
-// Mark returns the present position. It does not copy the writes.
+// Mark returns the present position. It copies nothing.
 func (t *Txn) Mark() Mark {
-	m := &mark{t: t, at: t.Savepoint(), buf: &writeBuffer{}}
-	if t.buf.len() > 0 {
-		m.buf.tree = t.buf.index().Clone()
-	}
+	m := &mark{t: t, at: t.Savepoint(), owners: 1}
 	t.marks = append(t.marks, m)
 	return m
 }
 
-func (m *mark) Changed(key []byte) bool { return m.t.WroteSince(key, m.at.seq) }
+// buffer returns the buffered writes up to the mark. The result is valid until the transaction writes.
+func (m *mark) buffer() *writeBuffer {
+	if b := &m.t.buf; m.past == nil {
+		if b.undoAfter(m.at.seq) == len(b.undo) {
+			return b
+		}
+		m.past = b.upTo(m.at.seq)
+	}
+	return m.past
+}
 
-func (m *mark) Spilled() bool { return m.spilled }
+func (m *mark) Changed(ctx context.Context, key []byte) (bool, error) {
+	t := m.t
+	if t == nil {
+		return false, nil
+	}
+	if changed := t.WroteSince(key, m.at.seq); changed || !m.spilled {
+		return changed, nil
+	}
+	if t.IsTemporary(key) { // the tree has no sequence numbers, so a write of the same value goes unnoticed
+		was, _, err := t.reading(Snapshot{Writes: m}).temporaryTree().Get(key)
+		if err != nil {
+			return false, err
+		}
+		was = bytes.Clone(was)
+		is, _, err := t.reading(Snapshot{}).temporaryTree().Get(key)
+		return is == nil || !bytes.Equal(was, is), err
+	}
+	// This read ignores all own writes up to the mark. If it finds an own value anyway, that value is a later one.
+	at := Snapshot{}.Earlier(t.meta.ReadTS)
+	later := reading{t: t, at: at, buf: &writeBuffer{}, hidden: append(slices.Clip(t.meta.IgnoredSeqs), kv.SeqRange{To: m.at.seq})}
+	read := []Read{{Key: key, NoValue: true}}
+	if err := later.keys(ctx, read, KeyOptions{}, kv.WaitBlock); err != nil || read[0].TS != 0 || read[0].Found {
+		return read[0].TS == 0, err
+	}
+	// Either a later write has deleted the key, or the key has never had a committed value.
+	err := t.reading(at).keys(ctx, read, KeyOptions{}, kv.WaitBlock)
+	return !read[0].Found, err
+}
+
+func (m *mark) Share() Mark {
+	m.owners++
+	return m
+}
 
 func (m *mark) Close() {
-	if i := slices.Index(m.t.marks, m); i >= 0 {
-		m.t.marks = slices.Delete(m.t.marks, i, i+1)
-		m.t.Release(m.at)
+	if m.owners--; m.owners > 0 || m.t == nil {
+		return
 	}
+	t := m.t
+	i := slices.Index(t.marks, m)
+	t.marks, m.t = slices.Delete(t.marks, i, i+1), nil
+	t.Release(m.at)
 }
+
+// endMarks ends all marks and savepoints. The owner of a mark may close it later, when the Txn already serves another session.
+func (t *Txn) endMarks() {
+	for _, m := range t.marks {
+		m.t, m.past = nil, nil
+	}
+	clear(t.marks)
+	t.savepoints, t.marks = t.savepoints[:0], t.marks[:0]
+}
+
+// HasMarks reports whether a mark is open.
+func (t *Txn) HasMarks() bool { return len(t.marks) > 0 }
+
+// mayRollBack reports whether a savepoint could undo writes. Marks are savepoints too, but nobody rolls back to them.
+func (t *Txn) mayRollBack() bool { return len(t.savepoints) > len(t.marks) }

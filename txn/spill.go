@@ -21,7 +21,7 @@ func (t *Txn) spill(ctx context.Context) error {
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, spillMeta(&t.meta, t.savepoints, &t.bulk), t.opts.LockTimeout.Microseconds(), ops, t.spilled.takeCrowded())
+	writeTS, err := t.db.layIntents(ctx, t.meta, t.opts.LockTimeout.Microseconds(), ops, t.spilled.takeCrowded())
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
@@ -30,26 +30,6 @@ func (t *Txn) spill(ctx context.Context) error {
 	t.buf.forgetWrites()
 	t.bulk.ownsBuffer = t.bulk.first != 0
 	return nil
-}
-
-// spillMeta returns the metadata for the requests of a spill. When a leaseholder adds a write to an intent, it keeps the earlier
-// writes unless they are ignored. So spillMeta marks the writes after the last savepoint as ignored. Otherwise an intent would
-// grow with each spill of its key.
-func spillMeta(m *kv.TxnMeta, open savepointList, bulk *bulkWrites) kv.TxnMeta {
-	if bulk.by != nil {
-		return *m // the check of an insert must see the earlier writes
-	}
-	meta := *m
-	meta.IgnoredSeqs = ignoredAfter(m, open.last())
-	return meta
-}
-
-// ignoredAfter returns the ignored sequence numbers, together with all numbers after seq that were used so far.
-func ignoredAfter(m *kv.TxnMeta, seq uint32) []kv.SeqRange {
-	if seq == m.Seq {
-		return m.IgnoredSeqs
-	}
-	return append(slices.Clip(m.IgnoredSeqs), kv.SeqRange{From: seq + 1, To: m.Seq})
 }
 
 // beginSpill returns the operations for the buffered writes, after the previous spill has ended.
@@ -69,13 +49,16 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	}
 	t.db.metrics.Spills.Add(1)
 	for _, m := range t.marks {
-		m.buf, m.spilled = nil, true
+		m.past, m.spilled = nil, true
 	}
 	t.forgetWritten() // while the buffer still has the writes
 	t.scratch.spillOps = slices.Grow(t.scratch.spillOps[:0], n)[:n]
 	ops := t.scratch.spillOps
 	clear(ops)
 	t.buf.fill(ops)
+	for i := range ops {
+		ops[i].UnlockFrom = t.savepoints.last() + 1
+	}
 	t.locks.relyOn(ops)
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = keys.Clone(ops[0].Key)

@@ -133,6 +133,9 @@ func (t *Txn) writeTemporary(ctx context.Context, w Write) error {
 			m.spilled = true
 		}
 	}
+	if !w.Delete {
+		note.value = []byte{} // not a deletion
+	}
 	recent.put(note, t.savepoints)
 	return nil
 }

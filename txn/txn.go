@@ -102,10 +102,10 @@ type Txn struct {
 	resolution Resolution
 
 	mem arena // memory for the keys of locks and reads
-	// stepMem has the keys of reads that only matter for one snapshot, at levels below SERIALIZABLE.
-	stepMem arena
 
-	snapshot snapshotState
+	// snapshot is the active snapshot, and depth is the number of open calls (calls.go).
+	snapshot *snapshotState
+	depth    int
 
 	scratch scratch
 }
@@ -197,14 +197,15 @@ func (t *Txn) reset() {
 		t.claims = nil
 	}
 	t.locks.forget()
+	t.endCalls()
 	t.reads.reset()
 	t.spilled.reset()
 	t.mem.reset()
-	t.stepMem.reset()
+	t.snapshot.mem.reset()
 	t.snapshot.binding, t.snapshot.certainty, t.snapshot.stale = provisional, open, false
 	t.entry, t.locks.requested = registryEntry{}, false
-	clear(t.marks)
-	t.savepoints, t.marks, t.writes = t.savepoints[:0], t.marks[:0], 0
+	t.endMarks()
+	t.writes = 0
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
 	t.committer.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
 	t.committer.end = kv.EndTxn{}
@@ -343,6 +344,11 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 		t.abandonBulk()
 	}
 	t.buf.rollback(s.seq)
+	for _, m := range t.marks {
+		if m.at.seq > s.seq {
+			m.past = nil
+		}
+	}
 	t.temp.rollback(t.opts.Temporary, s.seq)
 	t.claims = claimsUpTo(t.claims, s.seq)
 	t.locks.premises = slices.DeleteFunc(t.locks.premises, func(p kv.LockedKey) bool { return p.Seq > s.seq })
@@ -431,7 +437,7 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 		}
 		t.snapshot.renew(min(t.snapshot.binding, taken))
 		t.deadline, t.committer.staging = 0, notStaged
-		t.savepoints, t.marks = t.savepoints[:0], nil
+		t.endMarks()
 		t.meta.Epoch++
 		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]
 		if t.spilled.empty() {

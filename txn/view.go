@@ -71,6 +71,14 @@ func (v View) Get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 // GetMany holds at most two pages of values, because it fetches withheld values only when f needs them. It then repeats their locks. So it
 // treats a row that has changed since the first round like any other change. LockKeyShare and lost locks permit such changes.
 func (v View) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	return v.GetMoved(ctx, ks, lock, nil, f)
+}
+
+// GetMoved is like GetMany. If a row has moved to another key and wanted accepts this key, it stores the key in ks before it calls f.
+// Otherwise the row counts as deleted. wanted may be nil.
+func (v View) GetMoved(
+	ctx context.Context, ks [][]byte, lock Locking, wanted func(key []byte) bool, f func(i int, value []byte, ts hlc.Timestamp) error,
+) error {
 	list := readLists.get(len(ks))
 	defer readLists.put(list)
 	reads := *list
@@ -85,6 +93,9 @@ func (v View) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i i
 			if err := repeatSome(reads[i:], withheldPage(reads[i:]), read); err != nil {
 				return err
 			}
+		}
+		if m := k.Moved; m != nil && m.Found && wanted != nil && wanted(m.Key) {
+			ks[i], k = m.Key, m
 		}
 		err = f(i, k.Value, k.TS)
 		k.Value = nil // free the memory

@@ -184,7 +184,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/session/access", "kv sql/catalog sql/catalog/sequence sql/plan sql/plan/bind sql/session sql/sqlstate sql/types txn"},
 	{"sql/catalog/largeobject", "kv sql/catalog txn sql/expr sql/session sql/session/access sql/sqlstate sql/types"},
 	{"sql/plan/explain", "sql/catalog sql/exec/run sql/expr sql/plan sql/types"},
-	{"sql/routine", "sql/memory sql/syntax/ast sql/catalog sql/exec sql/exec/write sql/expr sql/syntax/parser sql/plan sql/plan/bind sql/syntax/plpgsql sql/sqlstate sql/types txn sql/syntax/token"},
+	{"sql/routine", "kv sql/exec/run sql/memory sql/syntax/ast sql/catalog sql/exec sql/exec/write sql/expr sql/syntax/parser sql/plan sql/plan/bind sql/syntax/plpgsql sql/sqlstate sql/types txn sql/syntax/token"},
 	{"sql/expr/sysfunc", "kv sql/syntax/ast sql/catalog sql/catalog/system sql/plan/deparse sql/expr sql/syntax/parser sql/plan/bind sql/settings sql/sqlstate sql/catalog/stats sql/types sql/search/textsearch sql/syntax/token"},
 	{"sql/catalog/stats/analyst", "sql/memory kv sql/catalog sql/catalog/stats sql/exec sql/exec/run sql/exec/write sql/expr sql/guard sql/plan sql/schemachange/change sql/session sql/sqlstate sql/types txn sql/replication/journal"},
 	{"sql/advisory", "kv sql/catalog sql/catalog/system sql/expr sql/session sql/sqlstate sql/types txn"},

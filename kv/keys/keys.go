@@ -153,30 +153,18 @@ func IndexOf(k Key) (index Span, ok bool) {
 	return Span{k[:n:n], PrefixEnd(k[:n])}, true
 }
 
-// Move says where a row has gone.
-type Move byte
+// movedMarker follows the prefix of a table's index 0 in the keys of Moved.
+const movedMarker = 1
 
-// The kinds of moves.
-const (
-	ToOtherKey Move = iota + 1
-	ToOtherPartition
-)
-
-// Moved returns the key whose tombstone says that the row with the key row has moved. The keys of one table keep their order.
+// Moved returns the prefix of the keys whose tombstones say where the row with the key row has gone (txn/moved.go).
 //
-//	table prefix(5) 0(4) how(1), then the rest of row
-func Moved(row Key, how Move) Key {
+//	table prefix(5) 0(4) 1, then the rest of row
+func Moved(row Key) Key {
 	table, rest, _ := DecodeTable(row)
-	return append(append(IndexPrefix(make(Key, 0, len(row)+5), table, 0), byte(how)), rest...)
+	return append(append(IndexPrefix(make(Key, 0, len(row)+5), table, 0), movedMarker), rest...)
 }
 
-// DecodeMoved returns the arguments of Moved for its result.
-func DecodeMoved(k Key) (row Key, how Move) {
-	table, rest, _ := DecodeTable(k)
-	return append(TablePrefix(nil, table), rest[5:]...), Move(rest[4])
-}
-
-// extentMarker follows the prefix of a table's index 0 in the keys of ExtentMarkers. It is no Move.
+// extentMarker follows the prefix of a table's index 0 in the keys of ExtentMarkers.
 const extentMarker = 0x80
 
 // ExtentMarkers appends the prefix of the keys that say which rows a table has copied from its origin (package kv/branch).

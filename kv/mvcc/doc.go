@@ -9,8 +9,8 @@
 //	                             | flags | payload |
 //	                             +-------+---------+
 //
-// The flags byte is 0 for a value and 1 for a tombstone, which has no payload. Other bits must be zero. A read at timestamp R
-// sees the newest version at or below R. If this is a tombstone, or if a range tombstone covers it, the read sees nothing.
+// The flags byte is 0 for a value, 1 for a tombstone, which has no payload, and 2 for a value that begins a new row (Replace).
+// A read at timestamp R sees the newest version at or below R. If this is a tombstone, or if a range tombstone covers it, the read sees nothing.
 //
 // A range tombstone is a Pebble range key with a timestamp suffix. It hides all versions in its span that are at or below this
 // timestamp. DROP and TRUNCATE write range tombstones.

@@ -48,7 +48,9 @@ func (i *Intent) HasPassed(t *kv.TxnMeta) bool {
 type IntentWrite struct {
 	Seq     uint32
 	Deleted bool
-	Value   []byte
+	// Replaces says that the transaction has deleted the key before this write.
+	Replaces bool
+	Value    []byte
 }
 
 // Current returns the write that takes effect, or nil if all writes are undone. txn has the sequence numbers that are undone.
@@ -77,12 +79,13 @@ func (i *Intent) Conflict() kv.Conflict {
 //	+------------+------------+-----------------+-----------+-------------+
 //	| startTS u64 | isolation u8 | gateway u32 | anchorLen uvarint | anchor |
 //	+-------------+--------------+-------------+-------------------+--------+
-//	| count uvarint | { seq u32 | deleted u8 | valueLen uvarint | value } ...
+//	| count uvarint | { seq u32 | flags u8   | valueLen uvarint | value } ...
 //	+---------------+------------------------------------------------+
 //	| [ count uvarint | { txn id 16 bytes | epoch u32 } ... ] |
 //	+---------------------------------------------------------+
 //
-// Integers are little-endian. Flag bit 0 is Overwrites. Flag bit 1 says that the last part, Passed, is present.
+// Integers are little-endian. Flag bit 0 is Overwrites. Flag bit 1 says that the last part, Passed, is present. The flags
+// of a write are those of a version.
 const (
 	intentVersion        = 1
 	intentFlagOverwrites = 1 << 0
@@ -112,11 +115,14 @@ func (i *Intent) encode(dst []byte) []byte {
 	for k := range i.Writes {
 		w := &i.Writes[k]
 		dst = binary.LittleEndian.AppendUint32(dst, w.Seq)
-		deleted := byte(0)
-		if w.Deleted {
-			deleted = 1
+		switch {
+		case w.Deleted:
+			dst = append(dst, flagTombstone)
+		case w.Replaces:
+			dst = append(dst, flagReplaces)
+		default:
+			dst = append(dst, flagValue)
 		}
-		dst = append(dst, deleted)
 		dst = binary.AppendUvarint(dst, uint64(len(w.Value)))
 		dst = append(dst, w.Value...)
 	}
@@ -174,11 +180,11 @@ func (i *Intent) decode(key keys.Key, b []byte) error {
 	i.Writes = slices.Grow(i.Writes, int(count))[:count]
 	for k := range i.Writes {
 		w := &i.Writes[k]
-		if len(rest) < 5 || rest[4] > 1 {
+		if len(rest) < 5 || rest[4] > flagReplaces {
 			return bad()
 		}
 		w.Seq = binary.LittleEndian.Uint32(rest)
-		w.Deleted = rest[4] == 1
+		w.Deleted, w.Replaces = rest[4] == flagTombstone, rest[4] == flagReplaces
 		if w.Value, rest, ok = takeBytes(rest[5:]); !ok {
 			return bad()
 		}
@@ -227,6 +233,10 @@ type IntentRequest struct {
 	Deleted bool
 	Seq     uint32
 	Txn     *kv.TxnMeta
+	// Replaces is as in IntentWrite. WriteIntent also sets it if the intent has the deletion.
+	Replaces bool
+	// DropFrom, if not 0, is the first sequence number whose write no savepoint needs. Otherwise an intent would grow with each write.
+	DropFrom uint32
 	// MinTS is a further lower bound of the intent's timestamp, besides Txn.WriteTS. It is just above the newest read by another
 	// transaction (kv/tscache).
 	MinTS hlc.Timestamp
@@ -275,7 +285,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 		}
 	}
 	var one [1]IntentWrite // avoids an allocation for the first write of a key
-	next := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}
+	next, replaces := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}, req.Replaces
 	if old != nil {
 		next.Passed = old.Passed
 		if len(old.Writes) == 0 {
@@ -305,7 +315,12 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 				if o.Seq == req.Seq {
 					return old.Txn.WriteTS, nil // the write was repeated
 				}
-				if !req.Txn.Ignored(o.Seq) {
+				if req.Txn.Ignored(o.Seq) {
+					continue
+				}
+				earlier := o.Seq < req.Seq
+				replaces = replaces || earlier && (o.Deleted || o.Replaces)
+				if !earlier || req.DropFrom == 0 || o.Seq < req.DropFrom {
 					next.Writes = append(next.Writes, o)
 				}
 			}
@@ -317,7 +332,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 	for at > 0 && next.Writes[at-1].Seq > req.Seq {
 		at--
 	}
-	next.Writes = slices.Insert(next.Writes, at, IntentWrite{Seq: req.Seq, Deleted: req.Deleted, Value: req.Value})
+	next.Writes = slices.Insert(next.Writes, at, IntentWrite{Seq: req.Seq, Deleted: req.Deleted, Replaces: replaces && !req.Deleted, Value: req.Value})
 	c.put(w, &next, oldLen, d)
 	return next.Txn.WriteTS, nil
 }
@@ -510,9 +525,12 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 // write, and will only ask for later changes (ScanOptions.Changes). So the version is repeated at the intent's timestamp.
 func putResolved(w *storage.Batch, i *Intent, write *IntentWrite, ts hlc.Timestamp, d *Stats) {
 	put := func(ts hlc.Timestamp, prev Newest) {
-		if write.Deleted {
+		switch {
+		case write.Deleted:
 			Delete(w, i.Key, ts, prev, d)
-		} else {
+		case write.Replaces:
+			Replace(w, i.Key, ts, write.Value, prev, d)
+		default:
 			Put(w, i.Key, ts, write.Value, prev, d)
 		}
 	}

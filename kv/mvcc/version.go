@@ -14,6 +14,7 @@ import (
 const (
 	flagValue     = 0
 	flagTombstone = 1
+	flagReplaces  = 2
 )
 
 // versionOverhead is the length of an engine key without the user key.
@@ -40,7 +41,7 @@ func isTombstone(v []byte) bool { return len(v) == 1 && v[0] == flagTombstone }
 
 // payload returns the value of a version. deleted is set for a tombstone.
 func payload(ek, v []byte) (value []byte, deleted bool, err error) {
-	if len(v) == 0 || v[0] > flagTombstone || v[0] == flagTombstone && len(v) != 1 {
+	if len(v) == 0 || v[0] > flagReplaces || v[0] == flagTombstone && len(v) != 1 {
 		return nil, false, corruptValue(ek, v)
 	}
 	return v[1:], v[0] == flagTombstone, nil
@@ -64,9 +65,55 @@ func (n Newest) isValue() bool { return n.HasVersions && !n.Deleted }
 // Put writes a version of key at ts, which must be above prev.TS. prev is the result of Cursor.Newest for the key. If the key has
 // been locked since a locking read, prev can also be the result of that read. Put adds the change of the statistics to d.
 func Put(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Newest, d *Stats) {
+	putValue(w, key, ts, flagValue, value, prev, d)
+}
+
+// Replace is like Put for a transaction that has deleted the key and has then inserted it again. Only Cursor.RowEnd notices the
+// difference.
+func Replace(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Newest, d *Stats) {
+	putValue(w, key, ts, flagReplaces, value, prev, d)
+}
+
+func putValue(w *storage.Batch, key keys.Key, ts hlc.Timestamp, flags byte, value []byte, prev Newest, d *Stats) {
 	checkAscending(key, ts, prev)
-	w.PutVersion(key, ts, flagValue, value)
+	w.PutVersion(key, ts, flags, value)
 	d.addVersion(key, len(value), prev.isValue())
+}
+
+// RowEnd returns the first timestamp above since at which key was deleted or replaced, or zero if all later versions are updates.
+// The intent of a transaction that is known to have committed counts as a version. Range tombstones do not count.
+func (c *Cursor) RowEnd(key keys.Key, since hlc.Timestamp) (end hlc.Timestamp, err error) {
+	i, _, err := c.intent(key)
+	if err != nil {
+		return 0, err
+	}
+	if i != nil && len(i.Writes) > 0 {
+		if w, ts := c.committedWrite(i); w != nil && ts > since && (w.Deleted || w.Replaces) {
+			end = ts
+		}
+	}
+	if err := c.open(); err != nil {
+		return 0, err
+	}
+	c.unbound()
+	c.key = storage.AppendKey(c.key[:0], key)
+	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
+		if !atVersion(c.it) {
+			continue
+		}
+		_, ts, err := splitVersion(c.it.Key())
+		if err != nil || ts <= since {
+			return end, err
+		}
+		v, err := c.it.ValueAndErr()
+		if err != nil {
+			return 0, storage.ReadError(err)
+		}
+		if len(v) > 0 && v[0] != flagValue {
+			end = ts
+		}
+	}
+	return end, storage.ReadError(c.it.Error())
 }
 
 // Delete writes a tombstone. Its parameters are those of Put. It writes one even if the key has no versions.

@@ -15,13 +15,23 @@ const recentSlots = 1 << 14
 // concurrent use.
 type recentVersions struct {
 	seed  maphash.Seed
-	slots [recentSlots]hlc.Maximum
+	slots [recentSlots]recentSlot
 	// floor applies to all keys.
 	floor hlc.Maximum
 }
 
-func (r *recentVersions) slot(key keys.Key) *hlc.Maximum {
+// recentSlot has the bound for all versions, and the bound for those whose head is not zero (Batch.PutVersion).
+type recentSlot struct{ all, ends hlc.Maximum }
+
+func (r *recentVersions) slot(key keys.Key) *recentSlot {
 	return &r.slots[maphash.Bytes(r.seed, key)%recentSlots]
+}
+
+func (r *recentVersions) add(key keys.Key, ts hlc.Timestamp, value []byte) {
+	s := r.slot(key)
+	if s.all.Raise(ts); len(value) > 0 && value[0] != 0 {
+		s.ends.Raise(ts)
+	}
 }
 
 // VersionBound returns a timestamp at or above all versions of key, and all range tombstones, that batches and bulk writes have added
@@ -33,5 +43,13 @@ func (e *Engine) VersionBound(key keys.Key) hlc.Timestamp {
 	if e.rows == nil {
 		return hlc.Max
 	}
-	return max(e.recent.slot(key).Load(), e.recent.floor.Load())
+	return max(e.recent.slot(key).all.Load(), e.recent.floor.Load())
+}
+
+// EndBound is like VersionBound, but covers only the versions whose head is not zero. Package mvcc uses these for the end of a row.
+func (e *Engine) EndBound(key keys.Key) hlc.Timestamp {
+	if e.rows == nil {
+		return hlc.Max
+	}
+	return max(e.recent.slot(key).ends.Load(), e.recent.floor.Load())
 }

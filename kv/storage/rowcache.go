@@ -175,7 +175,7 @@ func (e *Engine) updateRowCache(repr []byte) {
 		switch kind {
 		case pebble.InternalKeyKindSet:
 			if versioned {
-				e.recent.slot(key).Raise(ts)
+				e.recent.add(key, ts, value)
 			}
 			// Stale rows of the catalog would stop a simulation before its checkers run.
 			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 || bytes.Compare(key, keys.TablePrefix(nil, keys.FirstUserTable)) < 0 {

@@ -108,6 +108,13 @@ func New(floor hlc.Timestamp) *Cache {
 	return c
 }
 
+// Floor returns the timestamp at which every key counts as read.
+func (c *Cache) Floor() hlc.Timestamp {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.mu.floor.ts
+}
+
 // RaiseRecordFloor marks all transaction records as read at ts. A merge does this for the records of the right range.
 func (c *Cache) RaiseRecordFloor(ts hlc.Timestamp) {
 	c.mu.Lock()

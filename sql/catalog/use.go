@@ -172,18 +172,27 @@ func (l *Locks) AsFirstRead(t *Table) *Table {
 	if seen := l.asFirstRead[t]; seen != nil {
 		return seen
 	}
-	seen := new(*t)
-	seen.standFor(t, first.ReadableFrom())
-	seen.Indexes = slices.Clone(t.Indexes)
-	for i := range seen.Indexes {
-		ix := &seen.Indexes[i]
-		if ix.State.Readable() && !slices.ContainsFunc(first.Indexes, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() }) {
-			ix.State = IndexValidating
-		}
-	}
+	seen := t.withIndexesOf(first.Indexes, first.ReadableFrom())
 	if l.asFirstRead == nil {
 		l.asFirstRead = map[*Table]*Table{}
 	}
 	l.asFirstRead[t] = seen
+	return seen
+}
+
+// WithoutIndexes returns a copy of t whose secondary indexes are not readable.
+func (t *Table) WithoutIndexes() *Table { return t.withIndexesOf(nil, t.ReadableFrom()) }
+
+// withIndexesOf returns a copy of t that has no readable indexes except those that are readable in old.
+func (t *Table) withIndexesOf(old []Index, validFrom hlc.Timestamp) *Table {
+	seen := new(*t)
+	seen.standFor(t, validFrom)
+	seen.Indexes = slices.Clone(t.Indexes)
+	for i := range seen.Indexes {
+		ix := &seen.Indexes[i]
+		if ix.State.Readable() && !slices.ContainsFunc(old, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() }) {
+			ix.State = IndexValidating
+		}
+	}
 	return seen
 }

@@ -134,10 +134,7 @@ func (r *execution) buildScan(n *plan.PTableScan) run.Operator {
 		n = &early
 	}
 	op := scan.New(&r.scans, n)
-	if r.Plan.CallsMayWrite {
-		op = &readFirst{Operator: op, r: &r.State, ts: n.Types()}
-	}
-	if late != nil {
+	if late != nil || r.Plan.Traits.Any(expr.MayWrite) { // functions must not run for rows that a LIMIT cuts off
 		op = &eachRowOp{r: r, in: op, conds: late, stats: r.Stat(n)}
 	}
 	return op

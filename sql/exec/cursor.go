@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // Sink receives the rows of a statement.
@@ -21,23 +21,22 @@ type Sink interface {
 
 // Cursor is an execution in progress.
 type Cursor struct {
-	rows *run.StoreReader // rows that have been read in advance by readAll or Materialize
+	rows *run.StoreReader // rows that have been read in advance by readAll or Detach
 	// params and subqueries belong to this execution. They are put into the session's EvalContext during each call of Next,
 	// because other executions use that context in between.
 	params     []types.Datum
 	subqueries expr.SubqueryRunner
-	// materialized is set if rows holds all remaining rows. held is set if the remaining rows have been read but are still to be
-	// locked.
-	materialized, held bool
-	r                  execution
-	root               run.Operator
-	opened             bool
-	done               bool
-	err                error
-	// returned is the step of the plan whose rows are the result of the statement. first is the batch that has already been read
-	// from it.
+	// frozen has the timestamp of a suspended execution, or is nil (suspend.go).
+	frozen *txn.Snapshot
+	r      execution
+	root   run.Operator
+	opened bool
+	done   bool
+	err    error
+	// returned is the step of the plan whose rows are the result of the statement.
 	returned *Cursor
-	first    *types.Batch
+	// unread is the argument of Unread, until Next returns it.
+	unread *types.Batch
 	// observer is Context.Observer if it observes this plan. took is then the time that the execution has needed so far.
 	observer *Observer
 	took     time.Duration
@@ -62,9 +61,6 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	if p.Failure != nil {
 		return &Cursor{}, p.Failure
 	}
-	if c.AtBind != nil && c.AtBind.Spilled() && !p.ReadOnly {
-		return &Cursor{}, errSpilledSinceBind()
-	}
 	cur := spareCursor(c, p)
 	if cur == nil {
 		cur = &Cursor{}
@@ -84,25 +80,11 @@ func Open(ctx context.Context, p *plan.Physical, c *Context) (*Cursor, error) {
 	return cur, err
 }
 
-// errSpilledSinceBind refuses to lock rows after a spill, because ChangedSinceBind would miss changed rows.
-func errSpilledSinceBind() error {
-	return sqlstate.Unsupported("a large write between Bind and Execute of a query that locks rows").
-		WithHint("Bind the query after the write.")
-}
-
 // Eval returns the context in which the plan's expressions are evaluated.
 func (c *Cursor) Eval() *expr.EvalContext { return c.r.Eval }
 
 // Plan returns the executed plan.
 func (c *Cursor) Plan() *plan.Physical { return c.r.Plan }
-
-// Activate adds the plan to Context.Active until the caller calls the returned function. Next does this by itself for the
-// duration of each call.
-func (c *Cursor) Activate() (end func()) {
-	active := c.r.Active
-	*active = append(*active, c.r.Plan)
-	return func() { *active = (*active)[:len(*active)-1] }
-}
 
 // prepare builds the operators, unless the cursor is recycled.
 func (c *Cursor) prepare() (err error) {
@@ -134,35 +116,32 @@ func (c *Cursor) Wants(n int64) {
 		c.root.Want(run.Demand{Rows: n})
 	default:
 		c.root.Want(run.AllRows)
-		if r := &c.r; !c.opened && r.AtBind == nil && !r.Stable && readsAfterCalls(r.Plan) {
-			r.writes.Hide = true // this computes all rows at once, which a caller that may stop early would notice
-		}
 	}
-}
-
-// readsAfterCalls reports whether a query may begin to read a table after one of its functions has written.
-func readsAfterCalls(p *plan.Physical) bool {
-	if !p.CallsMayWrite || !p.ReadOnly || p.Kind != plan.KindSelect || len(p.Tables) == 0 {
-		return false
-	}
-	for n := p.Root; len(n.Kids()) > 0; n = n.Kids()[0] {
-		if _, looksUp := n.(*plan.PLookupJoin); looksUp || len(n.Kids()) > 1 {
-			return true
-		}
-	}
-	return p.Subqueries > 0 || len(p.CTEs) > 0
 }
 
 // Next returns the next batch of rows, or nil at the end. The batch is valid until the next call.
 func (c *Cursor) Next() (*types.Batch, error) {
+	if b := c.unread; b != nil {
+		c.unread = nil
+		return b, nil
+	}
 	if c.err != nil || c.done {
 		return nil, c.err
 	}
 	return c.within(c.next)
 }
 
-// within calls fn while the session's EvalContext contains the parameters and subqueries of this execution.
+// Unread makes Next return b, which is the rest of its last result. b may be nil.
+func (c *Cursor) Unread(b *types.Batch) { c.unread = b }
+
+// within calls fn at the snapshot of this execution, while the session's EvalContext contains its parameters and subqueries.
 func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err error) {
+	if c.frozen != nil {
+		defer c.r.Txn.LeaveCall(c.resume())
+	}
+	if !c.opened && !c.r.Plan.Ruled {
+		c.r.BeginSnapshot(c.r.writes.Hide)
+	}
 	if c.observer != nil {
 		start := time.Now()
 		defer func() { c.took += time.Since(start) }()
@@ -200,10 +179,6 @@ func (c *Cursor) next() (*types.Batch, error) {
 		}
 	}
 	if c.r.Plan.Ruled {
-		if b := c.first; b != nil {
-			c.first = nil
-			return b, nil
-		}
 		c.done = true
 		if c.returned != nil {
 			b, err := c.returned.Next()
@@ -214,12 +189,8 @@ func (c *Cursor) next() (*types.Batch, error) {
 	}
 	if c.rows != nil {
 		b := c.rows.Next()
-		if b != nil || !c.held {
-			c.done = b == nil
-			return b, nil
-		}
-		c.rows.Store.Reset()
-		c.rows = nil
+		c.done = b == nil
+		return b, nil
 	}
 	if err := c.r.Eval.Canceled(); err != nil {
 		return nil, err
@@ -227,6 +198,7 @@ func (c *Cursor) next() (*types.Batch, error) {
 	b, err := c.root.Next()
 	if b == nil && err == nil {
 		c.done = true
+		c.r.CloseMark()
 	}
 	return b, err
 }
@@ -254,7 +226,9 @@ func (c *Cursor) steps() error {
 		if !step.Returns() || err != nil {
 			cur.Close()
 		} else {
-			c.returned, c.first = cur, b
+			c.returned = cur
+			cur.Unread(b)
+			err = cur.Suspend() // later steps may write
 		}
 		if err != nil {
 			return err
@@ -268,14 +242,18 @@ func (c *Cursor) begin() error {
 	if err := c.write(); err != nil {
 		return err
 	}
-	return c.r.writes.Finish()
+	err := c.r.writes.Finish()
+	if c.r.Plan.Writes() { // it has computed all its rows
+		c.r.CloseMark()
+	}
+	return err
 }
 
 // write opens the operators and runs those that write.
 func (c *Cursor) write() error {
 	r := &c.r
 	if r.writes.Hide {
-		defer r.writes.HideFromQueries()()
+		defer r.writes.TrackRows()()
 	}
 	if err := r.modifyingCTEs(true); err != nil {
 		return err
@@ -298,7 +276,7 @@ func (c *Cursor) write() error {
 	return r.modifyingCTEs(false)
 }
 
-// readAll reads all rows of a SELECT while the writes of its WITH queries and functions are hidden.
+// readAll reads all rows of a SELECT while the writes of its WITH queries are hidden.
 func (c *Cursor) readAll() error {
 	store := run.NewPagedStore(&c.r.State, c.r.Plan.Root.Phys().Types())
 	c.rows = &run.StoreReader{Store: store}

@@ -7,7 +7,7 @@ import (
 )
 
 // eachRowOp filters rows by conditions with side effects. It tests a row only when its reader asks for one. For example, WHERE
-// pg_try_advisory_lock(id) LIMIT 1 takes only one lock.
+// pg_try_advisory_lock(id) LIMIT 1 takes only one lock. It returns one row at a time, also without conditions.
 type eachRowOp struct {
 	run.NoHints
 	r     *execution

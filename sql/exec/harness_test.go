@@ -13,7 +13,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -154,10 +153,11 @@ func (m *memTxn) Write(ctx context.Context, w txn.Write) error {
 
 var memMeta = kv.TxnMeta{Isolation: kv.ReadCommitted, ReadTS: 1}
 
-func (*memTxn) CheckMoved(context.Context, txn.Snapshot, []keys.Span, hlc.Timestamp) error {
-	return nil
-}
-
+func (*memTxn) StepStatement() bool                                { return false }
+func (*memTxn) Settle(context.Context, txn.Purpose) error          { return nil }
+func (*memTxn) Frozen(writes txn.Mark) txn.Snapshot                { return txn.Snapshot{Writes: writes} }
+func (*memTxn) Resume(txn.Snapshot) txn.Depth                      { return 0 }
+func (*memTxn) LeaveCall(txn.Depth)                                {}
 func (*memTxn) VerifyKeys(context.Context) error                   { return nil }
 func (*memTxn) VerifyClaims(context.Context) error                 { return nil }
 func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil }
@@ -225,9 +225,9 @@ func (m *memTxn) Mark() txn.Mark { return memMark{m.clone()} }
 
 type memMark struct{ past *memTxn }
 
-func (memMark) Changed([]byte) bool { return false }
-func (memMark) Spilled() bool       { return false }
-func (memMark) Close()              {}
+func (memMark) Changed(context.Context, []byte) (bool, error) { return false, nil }
+func (m memMark) Share() txn.Mark                             { return m }
+func (memMark) Close()                                        {}
 
 func (m *memTxn) clone() *memTxn {
 	return &memTxn{keys: slices.Clone(m.keys), values: slices.Clone(m.values)}

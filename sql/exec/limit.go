@@ -35,9 +35,7 @@ func (l *limitOp) Close() {
 	l.in.Close()
 }
 
-func (l *limitOp) Want(d run.Demand)       { l.wanted.Update(d) }
-func (l *limitOp) lazyLocker() *lockRowsOp { return lazyLocker(l.in) }
-
+func (l *limitOp) Want(d run.Demand) { l.wanted.Update(d) }
 func (l *limitOp) Open() (err error) {
 	l.last.Reset()
 	l.limitRun = limitRun{}

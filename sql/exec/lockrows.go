@@ -2,6 +2,7 @@ package exec
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -21,12 +22,12 @@ import (
 //
 // A row may change between the snapshot and the lock. At READ COMMITTED the query is then evaluated again for the newest version
 // (PLockRows.Recheck), as in PostgreSQL. The row is dropped if it no longer satisfies the conditions. At the other levels the
-// transaction layer refuses the lock (40001). A row that has moved to another key is not dropped (write/moved.go).
+// transaction layer refuses the lock (40001). A row that has got another primary key is followed (txn/moved.go).
 type lockRowsOp struct {
 	run.NoHints
 	r *execution
 	n *plan.PLockRows
-	// planned is the input. in replaces it if the input locks its rows, or has been read.
+	// planned is the input. in replaces it if the input locks its rows.
 	planned, in run.Operator
 	wanted      run.Demand
 	// locks is set if the input locks the rows as it reads them.
@@ -39,9 +40,10 @@ type lockRowsOp struct {
 	// was opened.
 	snapshot  hlc.Timestamp
 	lastWrite uint32
-	stored    *run.RowStore // the remaining input, if hold has read it
-	recheck   run.Operator
-	decoders  map[*plan.PLockTable]*run.Decoder
+	// moved has the present keys of the held rows that have moved, by their keys in b.
+	moved    map[string][]byte
+	recheck  run.Operator
+	decoders map[*plan.PLockTable]*run.Decoder
 }
 
 // heldRow is a locked row of the input batch. changed is set if the row has a newer version, and gone if it was deleted or skipped.
@@ -100,7 +102,6 @@ func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 
 func (l *lockRowsOp) Close() {
 	l.in.Close()
-	l.stored.Reset()
 	if l.recheck != nil {
 		l.recheck.Close()
 	}
@@ -108,22 +109,6 @@ func (l *lockRowsOp) Close() {
 }
 
 func (l *lockRowsOp) Want(d run.Demand) { l.wanted.Update(d) }
-
-// lazyLocker returns the operator that locks the rows of op as they are fetched, or nil. Only operators that evaluate nothing for a row
-// may stand above it.
-func lazyLocker(op run.Operator) *lockRowsOp {
-	if op, ok := op.(interface{ lazyLocker() *lockRowsOp }); ok {
-		return op.lazyLocker()
-	}
-	return nil
-}
-
-func (l *lockRowsOp) lazyLocker() *lockRowsOp {
-	if l.locks {
-		return nil
-	}
-	return l
-}
 
 func (l *lockRowsOp) Next() (*types.Batch, error) {
 	if l.locks {
@@ -148,7 +133,7 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 			}
 		}
 		n := int(min(int64(len(l.rows)), run.LockBatchRows, l.wanted.Certain()))
-		l.held = l.held[:0]
+		l.held, l.moved = l.held[:0], nil
 		for _, at := range l.rows[:n] {
 			l.held = append(l.held, heldRow{at: at})
 		}
@@ -180,30 +165,27 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 }
 
 // lock locks the held rows of one table. It drops the rows that have been deleted or are skipped. As in PostgreSQL, it also drops
-// those that a function of the statement has changed since the operator was opened, without locking them. UPDATE and DELETE get such
-// a row as it was read, and report the error. Rows that the statement's WITH queries have changed stay.
+// those that the transaction has changed since the snapshot, without locking them. UPDATE and DELETE get such a row as it was read,
+// and report the error.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
-	if l.r.AtBind != nil && l.r.AtBind.Spilled() {
-		return errSpilledSinceBind()
-	}
 	v := l.b.Cols[t.KeyOrd]
-	ks := make([][]byte, 0, len(l.held))
+	ks, held := make([][]byte, 0, len(l.held)), l.held[:0]
 	var asRead []int // positions in ks
-	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool {
-		key := v.Bytes[h.at]
-		if l.r.Txn.WroteSince(key, l.lastWrite) && !l.r.writes.HasRow(key) || l.r.ChangedSinceBind(key) {
-			if !l.n.ForChange || l.r.writes.ForeignWrites() == 0 {
-				return true
-			}
+	for _, h := range l.held {
+		switch changed, err := l.changedByTransaction(v.Bytes[h.at]); {
+		case err != nil:
+			return err
+		case changed && (!l.n.ForChange || l.r.writes.ForeignWrites() == 0):
+			continue
+		case changed:
 			asRead = append(asRead, len(ks))
 		}
-		ks = append(ks, bytes.Clone(key))
-		return false
-	})
-	if len(ks) == 0 {
+		ks, held = append(ks, bytes.Clone(v.Bytes[h.at])), append(held, h)
+	}
+	if l.held = held; len(ks) == 0 {
 		return nil
 	}
-	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite, Early: l.n.ForChange && l.r.writes.ReadEarly()}
+	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite, Since: l.snapshot, Early: l.n.ForChange && l.r.writes.ReadEarly()}
 	var open []int // positions in l.held of the rows that remain to be locked
 	if t.Strength == kv.LockKeyShare && l.r.Txn.Isolation() != kv.Serializable {
 		var err error
@@ -215,8 +197,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		}
 		ks = ks[:len(open)]
 	}
-	var newer write.ChangedKeys
-	err := l.r.AtSnapshot().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	err := l.r.AtSnapshot().GetMoved(l.r.Ctx, ks, lock, l.r.FollowRow, func(i int, value []byte, ts hlc.Timestamp) error {
 		if slices.Contains(asRead, i) {
 			return nil
 		}
@@ -225,30 +206,56 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 			h = &l.held[open[i]]
 		}
 		h.gone, h.changed = value == nil, h.changed || ts > l.snapshot
-		if t.Wait != kv.WaitSkipLocked && ts > l.snapshot {
-			newer.Add(ks[i])
+		if was := v.Bytes[h.at]; !bytes.Equal(was, ks[i]) {
+			if l.moved == nil {
+				l.moved = make(map[string][]byte)
+			}
+			l.moved[string(was)], h.changed = ks[i], true
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool { return h.gone })
-	return newer.Check(&l.r.writes, l.snapshot)
+	return err
+}
+
+// changedByTransaction reports whether the transaction has changed a row of the input. The changes by the WITH queries of the statement
+// do not count. For UPDATE and DELETE it may miss a change, which saves a request: package write tests each row again.
+func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
+	switch {
+	case l.r.writes.HasRow(key):
+		return false, nil
+	case l.n.ForChange:
+		return l.r.Txn.WroteSince(key, l.lastWrite), nil
+	}
+	return l.r.ChangedSinceMark(key)
 }
 
 // shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query
 // returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the positions in ks of the rows that
-// are missing or have other keys.
+// are missing or have other keys. These include the rows that change while it waits, because their writer has locked them FOR UPDATE.
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
 	t := l.r.AtSnapshot()
 	var newer []int
-	err = t.AtNewest().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
-		if value == nil || ts > l.snapshot {
-			newer = append(newer, i)
-		}
-		return nil
-	})
+	waitedSince := hlc.Max
+	share := func(lock txn.Locking) error {
+		return t.AtNewest().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+			if ts > waitedSince {
+				changed = append(changed, i)
+			} else if value == nil || ts > l.snapshot {
+				newer = append(newer, i)
+			}
+			return nil
+		})
+	}
+	atOnce := lock
+	if lock.Wait == kv.WaitBlock {
+		atOnce.Wait = kv.WaitError
+	}
+	err = share(atOnce)
+	if _, busy := errors.AsType[*kv.LockNotAvailableError](err); busy && lock.Wait == kv.WaitBlock {
+		waitedSince, newer = t.AtNewest().ReadTimestamp(), nil
+		err = share(lock)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -332,6 +339,9 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	}
 	t := &l.n.Targets[s.Target]
 	key := bytes.Clone(l.b.Cols[t.KeyOrd].Bytes[i])
+	if to := l.moved[string(key)]; to != nil {
+		key = to
+	}
 	at := slices.IndexFunc(s.Tables, func(t plan.PLockTable) bool { return t.Table.ID == run.TableOf(key) })
 	d := l.decoders[&s.Tables[at]]
 	if d == nil {
@@ -355,26 +365,4 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 		return err
 	})
 	return b, err
-}
-
-// hold reads the input to its end. Rows can then be locked later, whatever the transaction does in between.
-func (l *lockRowsOp) hold() error {
-	store := run.NewPagedStore(&l.r.State, l.n.Input.Phys().Types())
-	l.stored = store
-	if len(l.rows)+len(l.held) > 0 {
-		left := types.Batch{Cols: l.b.Cols, N: l.b.N}
-		for _, h := range l.held {
-			left.Sel = append(left.Sel, h.at)
-		}
-		left.Sel = append(left.Sel, l.rows...)
-		if err := store.Add(&left); err != nil {
-			return err
-		}
-	}
-	if err := store.AddAll(l.in); err != nil {
-		return err
-	}
-	l.in.Close()
-	l.in, l.b, l.rows, l.held = &run.StoredRows{StoreReader: run.StoreReader{Store: store}}, nil, nil, nil
-	return nil
 }

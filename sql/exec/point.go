@@ -218,8 +218,9 @@ func (pt *Point) ReadsAfterWrite() bool {
 func (pt *Point) Run(ctx context.Context, st *PointState, c *Context, sink Sink) (_ int64, err error) {
 	r := &st.r
 	r.start(ctx, c, pt.plan)
-	*c.Active = append(*c.Active, pt.plan)
-	defer func() { *c.Active = (*c.Active)[:len(*c.Active)-1] }()
+	r.BeginSnapshot(false)
+	defer r.CloseMark()
+	defer r.Leave(r.Enter())
 	defer run.RecoverAbort(&err)
 	if pt.write != nil {
 		return pt.runWrite(st, sink)

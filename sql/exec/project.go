@@ -81,11 +81,6 @@ func mayGrow(e expr.Expr) bool {
 	return true
 }
 
-// computes reports whether one of the expressions is more than a column.
-func (p *projectOp) computes() bool {
-	return slices.ContainsFunc(p.own, func(v *types.Vec) bool { return v != nil })
-}
-
 func (p *projectOp) Open() error {
 	p.projectRun = projectRun{}
 	if p.alternates {
@@ -125,13 +120,6 @@ func (p *projectOp) Accept(h run.Hint) bool {
 		return false
 	}
 	return p.in.Accept(h)
-}
-
-func (p *projectOp) lazyLocker() *lockRowsOp {
-	if p.computes() {
-		return nil
-	}
-	return lazyLocker(p.in)
 }
 
 // rowsMax returns the number of rows that the next batch may have.

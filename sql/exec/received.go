@@ -95,8 +95,8 @@ func PartialGroups(ctx context.Context, p *plan.Physical, c *Context, emit func(
 		root = timed.op
 	}
 	a := root.(*aggOp)
-	cur.opened = true
 	_, err = cur.within(func() (*types.Batch, error) {
+		cur.opened = true
 		err := a.Open()
 		if err == nil {
 			err = a.consume(a.in)

@@ -9,8 +9,7 @@ import "github.com/spanlite/spanlite/sql/plan"
 // afterwards.
 func (c *Cursor) Recycle() {
 	r := &c.r
-	small := c.err == nil && c.root != nil && mayReuse(r.c, r.Plan) && r.IsSmall() && !c.materialized && !c.held &&
-		r.Eval.Meter.LargeValues() == c.largeValues
+	small := c.err == nil && c.root != nil && mayReuse(r.c, r.Plan) && r.IsSmall() && r.Eval.Meter.LargeValues() == c.largeValues
 	c.Close()
 	// The pool is not worth its memory for a plan that runs only once.
 	if !small || !r.Plan.Spare.Wanted.Load() && !r.Plan.Spare.Wanted.Swap(true) {

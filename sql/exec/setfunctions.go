@@ -5,6 +5,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // setFunc is one set-returning function in progress.
@@ -17,12 +18,15 @@ type setFunc struct {
 	values bool
 	// columns are the column types that the query expects for the fields of a record. They are nil if no check is necessary.
 	columns []*types.T
+	// inFrom is set for a function in FROM. As in PostgreSQL, a user-defined one then computes all its rows at once.
+	inFrom bool
 	// kept has the result of a Fixed function that computes all rows at once, as user-defined functions do.
 	kept *expr.RowSet
 }
 
 // start evaluates the arguments for a row and starts the set. An expression that is not a set-returning function yields one row.
 func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
+	f.stop()
 	f.done = false
 	c, ok := f.n.Call.(*expr.Call)
 	if !ok || c.Fn.Kind != expr.SetFunction {
@@ -51,6 +55,11 @@ func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
 		args[i] = d
 	}
 	iter, err := c.Fn.Set(ec, c, args)
+	if lazy, ok := iter.(expr.LazySet); ok && f.inFrom {
+		iter, err = lazy.All()
+	} else if ok {
+		f.values = true
+	}
 	if set, ok := iter.(*expr.RowSet); ok && err == nil {
 		f.values = f.values || set.Values
 		if f.n.Fixed {
@@ -60,6 +69,14 @@ func (f *setFunc) start(ec *expr.EvalContext, row types.Row) error {
 	f.iter = iter
 	f.done = iter == nil
 	return err
+}
+
+// stop ends the set, whose rows may not all have been read.
+func (f *setFunc) stop() {
+	if lazy, ok := f.iter.(expr.LazySet); ok {
+		lazy.Close()
+	}
+	f.iter = nil
 }
 
 // oneValue is a set of one row.
@@ -186,7 +203,7 @@ func newFuncScan(r *run.State, n *plan.PFuncScan) *funcScanOp {
 	f := &funcScanOp{r: r, n: n, out: run.NewBatch(n.Types()), funcs: make([]setFunc, len(n.Funcs))}
 	columns := n.Types()
 	for i := range n.Funcs {
-		f.funcs[i].n, f.funcs[i].columns = &n.Funcs[i], columns[:n.Funcs[i].Width]
+		f.funcs[i] = setFunc{n: &n.Funcs[i], columns: columns[:n.Funcs[i].Width], inFrom: true}
 		columns = columns[n.Funcs[i].Width:]
 	}
 	return f
@@ -202,7 +219,8 @@ func (f *funcScanOp) Close() { closeAll(f.funcs) }
 // closeAll drops the results of functions.
 func closeAll(funcs []setFunc) {
 	for i, f := range funcs {
-		funcs[i] = setFunc{n: f.n, columns: f.columns}
+		f.stop()
+		funcs[i] = setFunc{n: f.n, columns: f.columns, inFrom: f.inFrom}
 	}
 }
 
@@ -244,6 +262,10 @@ type projectSetOp struct {
 	k       int
 	row     types.Row
 	started bool
+	// effects says that the functions have side effects, so each batch has one row.
+	effects bool
+	// failure is the error of the row after the last returned one.
+	failure error
 }
 
 func newProjectSet(r *run.State, in run.Operator, n *plan.PProjectSet) *projectSetOp {
@@ -251,11 +273,12 @@ func newProjectSet(r *run.State, in run.Operator, n *plan.PProjectSet) *projectS
 	for i := range n.Funcs {
 		p.funcs[i].n = &n.Funcs[i]
 	}
+	p.effects = plan.OwnPhysTraits(n).Any(r.Plan.Effects())
 	return p
 }
 
 func (p *projectSetOp) Open() error {
-	p.b, p.started = nil, false
+	p.b, p.started, p.failure = nil, false, nil
 	return p.in.Open()
 }
 
@@ -267,15 +290,22 @@ func (p *projectSetOp) Close() {
 func (p *projectSetOp) Want(d run.Demand) { p.in.Want(d.Uncounted()) }
 
 func (p *projectSetOp) Next() (*types.Batch, error) {
-	p.out.Reset()
-	for !p.out.Full() {
+	if p.out.Reset(); p.failure == nil {
+		p.failure = p.fill()
+	}
+	if p.out.N == 0 || txn.Retryable(p.failure) {
+		return nil, p.failure
+	}
+	return p.out, p.r.Canceled()
+}
+
+// fill appends the next rows to p.out.
+func (p *projectSetOp) fill() error {
+	for !p.out.Full() && !(p.effects && p.out.N > 0) {
 		if p.b == nil {
 			b, err := p.in.Next()
-			if err != nil {
-				return nil, err
-			}
-			if b == nil {
-				break
+			if b == nil || err != nil {
+				return err
 			}
 			p.b, p.k, p.started = b, 0, false
 		}
@@ -290,13 +320,13 @@ func (p *projectSetOp) Next() (*types.Batch, error) {
 		if !p.started {
 			p.row = p.b.ReadRow(p.row[:0], p.b.RowAt(p.k))
 			if err := startAll(p.r.Eval, p.funcs, p.row); err != nil {
-				return nil, err
+				return err
 			}
 			p.started = true
 		}
 		row, more, err := nextOfAll(p.funcs, p.row[:width])
 		if err != nil {
-			return nil, err
+			return err
 		}
 		p.row = row
 		if !more {
@@ -306,8 +336,5 @@ func (p *projectSetOp) Next() (*types.Batch, error) {
 		}
 		p.out.AppendRow(p.row)
 	}
-	if p.out.N == 0 {
-		return nil, nil
-	}
-	return p.out, p.r.Canceled()
+	return nil
 }

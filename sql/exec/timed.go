@@ -43,9 +43,8 @@ func (t *timedOp) Next() (*types.Batch, error) {
 
 func (t *timedOp) Close() { t.op.Close() }
 
-func (t *timedOp) Want(d run.Demand)       { t.op.Want(d) }
-func (t *timedOp) Accept(h run.Hint) bool  { return t.op.Accept(h) }
-func (t *timedOp) lazyLocker() *lockRowsOp { return lazyLocker(t.op) }
+func (t *timedOp) Want(d run.Demand)      { t.op.Want(d) }
+func (t *timedOp) Accept(h run.Hint) bool { return t.op.Accept(h) }
 
 // timedWrite is like timedOp, but for operators that write.
 type timedWrite struct {

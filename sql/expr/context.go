@@ -168,6 +168,15 @@ func (s *RowSet) Next() (types.Row, bool, error) {
 	return row, true, nil
 }
 
+// LazySet is the result of a function in SQL, whose last query computes a row only when it is fetched. Each row is one value.
+type LazySet interface {
+	SetIter
+	// All computes all rows at once, instead of Next.
+	All() (*RowSet, error)
+	// Close ends the query. It must follow Next.
+	Close()
+}
+
 // SubqueryRunner runs the query inside a Subquery node. The executor provides it.
 type SubqueryRunner interface {
 	// RunSubquery executes sq.Plan with outer appended to ec.Outer. It calls fn for each row of the result until fn returns

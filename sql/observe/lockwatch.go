@@ -317,9 +317,12 @@ func LockedRelation(key keys.Key) (id catalog.ID, whole bool) {
 	return catalog.ID(table), ok && len(rest) == 0
 }
 
-// LockMode returns PostgreSQL's name for a row lock of the given strength.
+// LockMode returns PostgreSQL's name for a row lock of the given strength. Without a strength, a request waits only for the end of
+// the writer of a key.
 func LockMode(s kv.LockStrength) string {
 	switch s {
+	case kv.LockNone:
+		return "ShareLock"
 	case kv.LockKeyShare:
 		return "AccessShareLock"
 	case kv.LockShare:

@@ -93,8 +93,6 @@ type PMergeAction struct {
 	Event catalog.TriggerType
 	Cond  expr.Expr
 	Set   []Computed
-	// KeyChanged is as in PUpdate.
-	KeyChanged bool
 }
 
 // Kids implements PhysNode.

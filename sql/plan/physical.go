@@ -40,8 +40,7 @@ type Physical struct {
 	AsOf      expr.Expr
 	// Traits are those of all expressions of the statement.
 	Traits expr.Traits
-	// CallsMayWrite says that the statement has the trait MayWrite, or may fire triggers. Operators then read a table completely before
-	// they return its first row.
+	// CallsMayWrite says that the statement has the trait MayWrite, or may fire triggers.
 	CallsMayWrite bool
 	// RereadsWritten says that a subquery reads a table that the statement changes or locks.
 	RereadsWritten bool
@@ -659,8 +658,19 @@ type PCTE struct {
 	Types      []*types.T
 }
 
-// ReadsTables reports whether the statement reads tables. An INSERT of constant rows does not.
+// RunsUserCode reports whether the statement may call functions of users, which can run queries of their own.
+func (p *Physical) RunsUserCode() bool {
+	return p.CallsMayWrite || p.Traits.Any(expr.CallsUserCode|expr.ChecksDomain)
+}
+
+// UsesSnapshot reports whether the statement, or a function that it calls, may read at the statement's snapshot.
+func (p *Physical) UsesSnapshot() bool { return len(p.Relations) > 0 || p.RunsUserCode() }
+
+// ReadsTables reports whether the statement or one of its stable functions reads tables. An INSERT of constant rows does not.
 func (p *Physical) ReadsTables() bool {
+	if p.Traits.Any(expr.ReadsSnapshot) {
+		return true
+	}
 	if len(p.Relations) == 0 {
 		return false
 	}

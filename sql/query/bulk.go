@@ -22,7 +22,7 @@ import (
 //     index, and nobody else can access the data before the commit.
 //   - The table has no keys, indexes, triggers or partitions, and is not temporary.
 //   - The isolation level is not REPEATABLE READ, because the snapshot must move forward to contain the rows.
-//   - No savepoint is open, because rolling back to it would not remove the rows.
+//   - No savepoint is open, because rolling back to it would not remove the rows. The same holds for a write mark, which would not hide them.
 type BulkTxn struct {
 	*txn.Txn
 	Loader *change.Loader
@@ -32,7 +32,7 @@ type BulkTxn struct {
 // BulkFor returns the bulk writer for a table, or nil if the transaction must write the rows itself. The caller must close the
 // loader.
 func (ex *Executor) BulkFor(t *catalog.Table, ddl *change.Session) *BulkTxn {
-	if !ex.state.FastPaths() || ex.state.Txn.Isolation == kv.RepeatableRead || len(ex.state.Txn.Savepoints) > 0 ||
+	if !ex.state.FastPaths() || ex.state.Txn.Isolation == kv.RepeatableRead || len(ex.state.Txn.Savepoints) > 0 || ex.state.Txn.KV.HasMarks() ||
 		t.Persistence == 't' || !t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
 		return nil
 	}

@@ -56,9 +56,8 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 
 // OpenOptions has the fields of exec.Context that a portal sets.
 type OpenOptions struct {
-	Shown  exec.Sink
-	Last   bool
-	AtBind txn.Mark
+	Shown exec.Sink
+	Last  bool
 	// Rest, if not nil, runs instead of the plan. It has the results of the parts that other nodes have run.
 	Rest *plan.Physical
 }
@@ -67,7 +66,7 @@ type OpenOptions struct {
 func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *memory.Account, error) {
 	mem := ex.state.Memory.NewAccount()
 	x := ex.Observed(ex.Context(params, mem), c, text)
-	x.Shown, x.Last, x.AtBind = opt.Shown, opt.Last, opt.AtBind
+	x.Shown, x.Last = opt.Shown, opt.Last
 	cursor, err := exec.Open(ex.state.Ctx, cmp.Or(opt.Rest, c.Plan), x)
 	if err != nil {
 		mem.Close()
@@ -85,11 +84,8 @@ func (ex *Executor) Observed(x *exec.Context, c *Plan, text string) *exec.Contex
 	return ex.recorder.Observe(x, c.Plan, cmp.Or(c.source, text))
 }
 
-// ShowWrites calls exec.Env.ShowWrites.
-func (ex *Executor) ShowWrites() (restore func()) { return ex.env.ShowWrites() }
-
-// HidesWrites calls exec.Env.HidesWrites.
-func (ex *Executor) HidesWrites() bool { return ex.env.HidesWrites() }
+// EnterCall calls exec.Env.EnterCall for the open transaction.
+func (ex *Executor) EnterCall(stable bool) run.Call { return ex.env.EnterCall(ex.state.Txn.KV, stable) }
 
 // ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
 func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }
@@ -126,14 +122,11 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 		}
 		ex.state.EnsureTxn()
 		ex.state.Txn.Queried = true
-		ownSnapshot := len(ex.state.Active) == 0 || ex.state.OwnSnapshots // otherwise a running statement still needs the present one
 		if len(ex.state.Active) > 0 {
 			ex.state.Txn.KV.FixSnapshot()
 		}
-		if ownSnapshot {
-			if err := ex.state.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
-				return nil, err
-			}
+		if err := ex.state.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+			return nil, err
 		}
 		uses := c.Plan.Uses
 		if late && c.Plan.EarlyUses != nil {
@@ -143,7 +136,7 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 			return c, err
 		}
 		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written.
-		if !ownSnapshot || attempt == RetriesMax {
+		if attempt == RetriesMax {
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 		}
 	}
@@ -275,7 +268,7 @@ func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() erro
 }
 
 func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
-	defer h.state.KeepSnapshot(true)()
+	defer h.state.Txn.KV.LeaveCall(h.state.Txn.KV.EnterCall())
 	text, args := actionStatement(h.SchemaName(a.Table.Schema), a)
 	st, err := parser.ParseOne(text)
 	if err != nil {
@@ -404,8 +397,5 @@ func (ex *Executor) CheckDeferred(check func(*write.Deferred, *write.State) erro
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	ex.state.Txn.KV.StepStatement()
-	outer := ex.state.OuterSnapshots
-	ex.state.OuterSnapshots = true
-	defer func() { ex.state.OuterSnapshots = outer }()
 	return check(&ex.state.Txn.Deferred, ex.Context(nil, mem).Writes(ex.state.Ctx))
 }

@@ -129,7 +129,7 @@ func (p *pastTxn) run(fn func() error) error {
 	p.swap()
 	defer p.swap()
 	f := p.state.WithRole(p.state.UserID, session.Restricted, p.state.Frame)
-	f.OwnSnapshots, f.OuterSnapshots, f.MayEndTransaction = false, false, false
+	f.MayEndTransaction = false
 	return p.state.Within(f, nil, fn)
 }
 

@@ -265,27 +265,27 @@ func (pl *Planner) replan(st ast.Statement, c *Plan, params []*types.T, values [
 	return next, err
 }
 
-// asFirstRead shows the binder the results of catalog.Locks.AsFirstRead instead of the tables.
-type asFirstRead struct {
+// replacedTables shows the binder the results of replace instead of the tables. The argument of replace may be nil.
+type replacedTables struct {
 	bind.Relations
-	locks *catalog.Locks
+	replace func(*catalog.Table) *catalog.Table
 }
 
-func (c asFirstRead) Table(id catalog.ID) *catalog.Table {
-	return c.locks.AsFirstRead(c.Relations.Table(id))
+func (c replacedTables) Table(id catalog.ID) *catalog.Table {
+	return c.replace(c.Relations.Table(id))
 }
 
-func (c asFirstRead) ByID(id catalog.ID) catalog.Descriptor {
+func (c replacedTables) ByID(id catalog.ID) catalog.Descriptor {
 	if t := c.Table(id); t != nil {
 		return t
 	}
 	return c.Relations.ByID(id)
 }
 
-func (c asFirstRead) ResolveRelation(ctx context.Context, name catalog.Name) (catalog.Relation, error) {
+func (c replacedTables) ResolveRelation(ctx context.Context, name catalog.Name) (catalog.Relation, error) {
 	rel, err := c.Relations.ResolveRelation(ctx, name)
 	if t, ok := rel.(*catalog.Table); ok {
-		return c.locks.AsFirstRead(t), err
+		return c.replace(t), err
 	}
 	return rel, err
 }
@@ -308,7 +308,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 	defer func(outer *types.Literals) { conversion.Literals = outer }(conversion.Literals)
 	conversion.Literals = literals
 	if _, query := st.(*ast.Select); query && coll.Locks.ReadsOutdated() {
-		pc.Catalog.Relations = asFirstRead{pc.Catalog.Relations, &coll.Locks}
+		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, coll.Locks.AsFirstRead}
 	}
 	step := pl.recorder.BeginStep("plan")
 	physical, err := pl.planOf(pc, st, sketchFrom)

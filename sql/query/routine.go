@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // RoutinePlanner implements routine.Planner.
@@ -24,7 +25,29 @@ func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {
 }
 
 // PlanContext implements routine.Planner.
-func (h RoutinePlanner) PlanContext() *bind.Context { return h.planner.Context(h.state.Catalog(), nil) }
+func (h RoutinePlanner) PlanContext() *bind.Context {
+	coll := h.state.Catalog()
+	pc := h.planner.Context(coll, nil)
+	if mark := h.env.InnermostMark(); h.state.Stable && mark != nil && coll.HasChanges() {
+		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, h.tablesAt(mark)}
+	}
+	return pc
+}
+
+// tablesAt returns a function that hides the indexes of the tables that the transaction has altered since a write mark. A stable function
+// needs it, because its mark hides the entries of a later index.
+func (h RoutinePlanner) tablesAt(mark txn.Mark) func(*catalog.Table) *catalog.Table {
+	seen := map[*catalog.Table]*catalog.Table{nil: nil}
+	return func(t *catalog.Table) *catalog.Table {
+		if _, ok := seen[t]; !ok {
+			seen[t] = t
+			if changed, err := mark.Changed(h.state.Ctx, catalog.DescriptorKey(t.ID)); changed || err != nil {
+				seen[t] = t.WithoutIndexes()
+			}
+		}
+		return seen[t]
+	}
+}
 
 // Plan implements routine.Planner.
 func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement, text string) (routine.Plan, error) {

@@ -187,9 +187,7 @@ func (a *agent) run() error {
 	if s.Node.Catalog.Snapshot().Fingerprint(s.Database) != a.req.fingerprint {
 		return errDeclined
 	}
-	s.OwnSnapshots, s.OuterSnapshots = !p.ReadsTables(), true
 	err = a.execute(c, params)
-	s.OwnSnapshots, s.OuterSnapshots = false, false
 	if err == nil && a.req.grant.At != 0 && s.Txn.Deferred.Pending() {
 		err = a.Executor.CheckDeferred((*write.Deferred).Check)
 	}
@@ -316,7 +314,6 @@ func (a *agent) execute(c *query.Plan, params []types.Datum) (err error) {
 	last := req.grant.At != 0
 	a.columns = footprintOf(c).result
 	if req.digest == nil && a.Executor.IsPoint(c) {
-		s.OwnSnapshots, s.OuterSnapshots = false, false
 		a.reply.count, err = a.Executor.RunPoint(c, params, req.text, a, last)
 		return err
 	}

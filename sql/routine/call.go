@@ -16,8 +16,8 @@ func (x *interpreter) endTransaction(st *plpgsql.EndTransaction) error {
 	if err := x.host.MayEnd(st.Commit); err != nil {
 		return err
 	}
-	for _, rows := range x.loops {
-		if rows.writes {
+	for _, rows := range x.suspended {
+		if rows.writes() {
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot perform transaction commands inside a cursor loop that is not read-only")
 		}
 		if err := rows.detach(); err != nil {
@@ -43,8 +43,11 @@ func (x *interpreter) call(q *plpgsql.SQL) error {
 	if err != nil {
 		return err
 	}
-	if err := x.host.MaterializeCursors(); err != nil {
-		return err
+	// Stable functions in the arguments need a snapshot. The procedure must not start over with them, because it may commit.
+	if p.Physical().ReadsTables() {
+		if err := x.atSnapshot(x.volatile(), p, func() error { return nil }); err != nil {
+			return err
+		}
 	}
 	result, err := call.Call.Eval(x.ec.Nested(slices.Clone(params)), nil)
 	if err != nil || len(outputs) == 0 {

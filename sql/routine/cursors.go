@@ -49,13 +49,9 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 	if p.Physical().Result == nil {
 		return nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", st.AST.Tag())
 	}
-	x.host.Settle(false)
-	rows, err := x.start(p, st.AST, params, func(*source) error { return nil })
+	rows, err := x.start(p, st.AST, params, func(rows *source) error { return rows.cursor.Suspend() })
 	if err != nil {
 		return nil, err
-	}
-	if !loop {
-		x.host.Settle(true) // the client may get this cursor
 	}
 	query, isSelect := st.AST.(*ast.Select)
 	locks := isSelect && len(query.Locking) > 0
@@ -63,7 +59,6 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 		Name: name, Text: st.Text, Plan: p, Rows: rows.cursor, Mem: rows.mem,
 		Locks: locks, NoScroll: scroll != nil && !*scroll || scroll == nil && locks, Loop: loop,
 	})
-	x.cursors = append(slices.DeleteFunc(x.cursors, func(c Cursor) bool { return !c.Open() }), c)
 	if !v.value.IsNull() {
 		return c, nil
 	}

@@ -90,15 +90,9 @@ type Transaction interface {
 	EnterBlock() (leave func())
 	// NoteQuery records that the transaction has run a query. From then on, SET TRANSACTION cannot change its isolation level.
 	NoteQuery()
-	// Statement calls run to execute a statement of the routine. It first takes a new snapshot if the routine uses one for each
-	// statement. If the snapshot turns out to be too old, Statement undoes the effects of run and calls it again.
+	// Statement calls run to execute a query of a volatile routine. At READ COMMITTED, it first takes a new snapshot. If that turns out to
+	// be too old, Statement calls run again. It undoes the effects of the first call.
 	Statement(p Plan, run func() error) error
-	// Settle makes sure that a query will not have to restart because its snapshot is too old. A query of a cursor cannot restart. Without
-	// now, it applies to the next query. With now, it applies to the present one, which then also sees no later commit.
-	Settle(now bool)
-	// KeepSnapshot makes the functions that a statement calls use the statement's snapshot, until end is called. This applies
-	// only if the statement reads tables.
-	KeepSnapshot(reads bool) (end func())
 
 	// Begin starts a subtransaction. An error belongs to an earlier statement.
 	Begin() (Subtransaction, error)
@@ -120,12 +114,10 @@ type Subtransaction interface {
 type Cursors interface {
 	// CursorExists reports whether there is a cursor or another portal with the name.
 	CursorExists(name string) bool
-	// OpenCursor creates a cursor for a running query.
+	// OpenCursor creates a cursor for a suspended query.
 	OpenCursor(c *NewCursor) Cursor
 	// Cursor returns the cursor with the name.
 	Cursor(name string) (Cursor, error)
-	// MaterializeCursors reads the remaining rows of all cursors, so that the next statement cannot change them.
-	MaterializeCursors() error
 }
 
 // NewCursor describes a cursor to open.
@@ -146,8 +138,6 @@ type Cursor interface {
 	// Move executes FETCH or MOVE, and calls emit for each row. A row may contain additional values after its columns.
 	Move(st *ast.Fetch, emit func(types.Row) error) error
 	Open() bool
-	// Outlive is called when the routine that has opened the cursor returns. It does nothing if the cursor is closed.
-	Outlive()
 	// Close fails if the caller is a function of the cursor's own query.
 	Close() error
 }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
@@ -64,8 +65,6 @@ type interpreter struct {
 	// simple is the context for expressions that read no table. values are the variables of the current statement.
 	simple *expr.EvalContext
 	values []types.Datum
-	// cursors are those that the routine has opened. Some may be closed.
-	cursors []Cursor
 	// steps counts statements and iterations of loops.
 	steps uint
 	// mem accounts for large values of variables. It is nil until a variable has such a value.
@@ -239,9 +238,6 @@ func (x *interpreter) run() (types.Datum, error) {
 	if err != nil {
 		return types.Null, x.withContext(err)
 	}
-	for _, c := range x.cursors {
-		c.Outlive()
-	}
 	switch {
 	case x.rows != nil:
 		return types.Null, nil
@@ -356,7 +352,7 @@ func (x *interpreter) block(b *plpgsql.Block) (flow, error) {
 	} else if rollbackErr != nil {
 		return end, rollbackErr
 	}
-	e, _ := errors.AsType[*sqlstate.Error](x.withContext(err))
+	e := sqlstate.From(x.withContext(sqlstate.From(err)))
 	constant := func(name, value string) binding {
 		return binding{name, "", &variable{declared: name, t: types.Text, value: types.NewString(value), constant: true}}
 	}
@@ -368,17 +364,37 @@ func (x *interpreter) block(b *plpgsql.Block) (flow, error) {
 	return after(end, b.Label), err
 }
 
-// handlerOf returns the block's handler for an error, or nil if there is none.
+// catchable returns the form in which a handler sees an error, or nil if no handler may catch it. Such an error belongs to the whole
+// transaction, or makes a calling statement start over.
+func catchable(err error) *sqlstate.Error {
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok {
+		return e
+	}
+	retry, isRetry := errors.AsType[*kv.RetryError](err)
+	switch e := sqlstate.From(err); e.Code {
+	case sqlstate.LockNotAvailable, sqlstate.DeadlockDetected, sqlstate.ProgramLimitExceeded:
+		return e
+	case sqlstate.SerializationFailure:
+		if isRetry && retry.Reason == kv.RetryWriteTooOld {
+			return e
+		}
+	}
+	return nil
+}
+
+// handlerOf returns the block's handler for an error, or nil if there is none. OTHERS leaves a conflict to the session, which can
+// often repeat the transaction.
 func handlerOf(b *plpgsql.Block, err error) *plpgsql.Handler {
-	e, ok := errors.AsType[*sqlstate.Error](err)
-	if !ok {
+	e := catchable(err)
+	if e == nil {
 		return nil
 	}
+	_, conflict := errors.AsType[*kv.RetryError](err)
 	for i := range b.Handlers {
 		for _, code := range b.Handlers[i].Codes {
 			class, isClass := strings.CutSuffix(code, "000")
 			switch {
-			case code == "" && e.Code != sqlstate.QueryCanceled && e.Code != sqlstate.AssertFailure,
+			case code == "" && e.Code != sqlstate.QueryCanceled && e.Code != sqlstate.AssertFailure && !conflict,
 				code != "" && (code == string(e.Code) || isClass && strings.HasPrefix(string(e.Code), class)):
 				return &b.Handlers[i]
 			}

@@ -8,7 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -214,21 +213,22 @@ func (x *interpreter) evaluateSimple(p Plan, e expr.Expr, params []types.Datum) 
 	}
 	x.host.UpdateNested(x.simple)
 	x.simple.Params = params
-	if !p.Physical().Traits.Any(expr.AsksSession) {
+	if !p.Physical().Traits.Any(expr.CallsSession | expr.ChecksDomain) {
 		d, err := e.Eval(x.simple, nil)
 		return d.Clone(), err
 	}
 	d := types.Null
-	err := x.host.Statement(p, func() (err error) {
+	err := x.atSnapshot(x.volatile(), p, func() (err error) {
 		d, err = e.Eval(x.simple, nil)
 		return err
 	})
 	return d.Clone(), err
 }
 
-// simpleExpression returns the expression of a SELECT that reads no table. It returns nil for other plans.
+// simpleExpression returns the expression of a SELECT that reads no table. It returns nil for other plans. These include one
+// whose stable functions must not see the writes of its volatile ones, because that takes the write mark of an execution.
 func simpleExpression(p *plan.Physical) expr.Expr {
-	if p.Subqueries > 0 || len(p.CTEs) > 0 || p.Failure != nil {
+	if p.Subqueries > 0 || len(p.CTEs) > 0 || p.Failure != nil || p.Traits.Any(expr.MayWrite) && p.Traits.Any(expr.ReadsSnapshot) {
 		return nil
 	}
 	switch n := p.Root.(type) {
@@ -242,23 +242,6 @@ func simpleExpression(p *plan.Physical) expr.Expr {
 		}
 	}
 	return nil
-}
-
-// source is a running statement of the routine.
-type source struct {
-	host    *Host
-	cursor  *exec.Cursor
-	mem     *memory.Account
-	columns []types.Field
-	batch   *types.Batch
-	at      int
-	// writes means that the statement changes data. It must then run to completion, even if the routine needs only its first row.
-	writes bool
-	kind   plan.StatementKind
-	// reads means that the statement reads tables, so functions that it calls must use its snapshot.
-	reads bool
-	// shown are the rows of a statement without a plan. Such a statement has no exec.Cursor.
-	shown []types.Row
 }
 
 // open starts a static statement or, for EXECUTE, the statement in its text. It passes read to start.
@@ -306,14 +289,14 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 // show runs EXPLAIN or SHOW. It returns nil for other statements without a plan, and an error if the function may not run such
 // statements.
 func (x *interpreter) show(st *parser.Statement, args Arguments) (*source, error) {
-	if x.function != nil && x.function.Volatility != 'v' {
+	if !x.volatile() {
 		return nil, notVolatile(st.AST)
 	}
 	columns, rows, err := x.host.Show(st, args)
 	if columns == nil || err != nil {
 		return nil, err
 	}
-	return &source{host: x.host, columns: columns, shown: rows}, nil
+	return &source{host: x.host, columns: columns, ahead: rows}, nil
 }
 
 // dynamic evaluates the text and the parameters of an EXECUTE. Transition tables are additional parameters. scope contains their
@@ -364,28 +347,36 @@ func (x *interpreter) resolve(st *parser.Statement, args Arguments) (*parser.Sta
 	return st, args, nil
 }
 
-// start runs a usable plan with its parameters. It calls read, which reads as many rows as the routine needs. The statement may start
-// over, so start may call read several times. After start has returned, the statement cannot start over any more. The rows that
-// the caller reads later must then already have been fetched from the tables, unless Settle was called before start.
+// volatile reports whether the queries of the routine may write, and take snapshots of their own.
+func (x *interpreter) volatile() bool { return x.function == nil || x.function.Volatility == 'v' }
+
+// atSnapshot calls run to execute a query with the plan p. The query of a stable function has the snapshot of the function's caller.
+func (r *Runner) atSnapshot(volatile bool, p Plan, run func() error) error {
+	if !volatile {
+		return run()
+	}
+	return r.host.Statement(p, run)
+}
+
+// start is like Runner.query for a usable plan of the routine. It first checks that the statement may write if it does.
 func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read func(*source) error) (*source, error) {
-	physical := p.Physical()
-	if !physical.ReadOnly {
-		if x.function != nil && x.function.Volatility != 'v' {
+	if physical := p.Physical(); !physical.ReadOnly {
+		if !x.volatile() {
 			return nil, notVolatile(st)
 		}
 		if err := x.host.CheckWritable(physical, st); err != nil {
 			return nil, err
 		}
 	}
-	params = slices.Clone(params) // the caller reuses the slice before the statement ends
-	var rows *source
-	err := x.host.Statement(p, func() error {
-		rows = &source{
-			host: x.host, columns: fieldsOf(physical), mem: x.host.Memory().NewAccount(),
-			reads: physical.ReadsTables(), writes: physical.Writes(), kind: physical.Kind,
-		}
-		var err error
-		if rows.cursor, err = exec.Open(x.ec.Ctx, physical, x.host.ExecContext(x.ec, p, params, rows.mem)); err == nil {
+	return x.query(x.ec, x.volatile(), p, slices.Clone(params), read) // the caller reuses params before the statement ends
+}
+
+// query starts a plan, and calls read. The query may start over until read returns, so read may be called several times. It must take
+// all rows that the routine needs, or suspend the query. The caller must close the result.
+func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, params []types.Datum, read func(*source) error) (rows *source, _ error) {
+	err := r.atSnapshot(volatile, p, func() (err error) {
+		rows = &source{host: r.host, columns: fieldsOf(p.Physical()), mem: r.host.Memory().NewAccount()}
+		if rows.cursor, err = exec.Open(ec.Ctx, p.Physical(), r.host.ExecContext(ec, p, params, rows.mem)); err == nil {
 			err = read(rows)
 		}
 		if err != nil {
@@ -405,96 +396,6 @@ func fieldsOf(p *plan.Physical) []types.Field {
 		out[i] = types.Field{Name: c.Name, Type: c.T}
 	}
 	return out
-}
-
-// A loop over a query with row locks reads ahead, and locks as many rows in advance as PostgreSQL does.
-const (
-	loopRowsFirst = 10
-	loopRows      = 50
-)
-
-// wants announces that n more rows will be read. 0 means all. See exec.Cursor.
-func (r *source) wants(n int64) {
-	if r.cursor != nil {
-		r.cursor.Wants(n)
-	}
-}
-
-// next returns the next row, or nil at the end.
-func (r *source) next() (types.Row, error) {
-	for r.batch == nil || r.at >= r.batch.Len() {
-		var err error
-		if r.batch, err = r.nextBatch(); err != nil || r.batch == nil {
-			return nil, err
-		}
-		r.at = 0
-	}
-	row := make(types.Row, len(r.columns))
-	i := r.batch.RowAt(r.at)
-	r.at++
-	for c := range row {
-		row[c] = r.batch.Cols[c].Get(i)
-	}
-	if err := r.host.EvalContext().Meter.CloneParts(row); err != nil {
-		return nil, err
-	}
-	return row, nil
-}
-
-func (r *source) nextBatch() (*types.Batch, error) {
-	if r.cursor == nil {
-		return r.nextShown(), nil
-	}
-	defer r.host.KeepSnapshot(r.reads)()
-	return r.cursor.Next()
-}
-
-func (r *source) nextShown() *types.Batch {
-	if len(r.shown) == 0 {
-		return nil
-	}
-	b := &types.Batch{}
-	for _, c := range r.columns {
-		v := &types.Vec{}
-		v.Init(c.Type)
-		b.Cols = append(b.Cols, v)
-	}
-	n := min(len(r.shown), types.BatchSize)
-	for _, row := range r.shown[:n] {
-		b.AppendRow(row)
-	}
-	r.shown = r.shown[n:]
-	return b
-}
-
-// materialize reads all rows, so that the statements of a loop cannot change them.
-func (r *source) materialize() error {
-	if r.cursor == nil {
-		return nil
-	}
-	defer r.host.KeepSnapshot(r.reads)()
-	return r.cursor.Materialize(nil)
-}
-
-// detach locks the rows that a loop has not reached yet, so that it can continue after the end of the transaction.
-func (r *source) detach() error {
-	if r.cursor == nil || !r.cursor.Locking() {
-		return nil
-	}
-	var kept *types.Batch
-	if r.batch != nil && r.at < r.batch.Len() {
-		kept = r.batch.From(r.at)
-	}
-	r.batch = nil
-	defer r.host.KeepSnapshot(r.reads)()
-	return r.cursor.Detach(kept)
-}
-
-func (r *source) close() {
-	if r.cursor != nil {
-		r.cursor.Close()
-		r.mem.Close()
-	}
 }
 
 // perform runs a statement to its end. It returns the number of rows that the statement has returned or written.
@@ -550,7 +451,7 @@ func (x *interpreter) finish(p Plan, st ast.Statement, params []types.Datum) (n 
 		rows.wants(0)
 		n = 0
 		for {
-			b, err := rows.nextBatch()
+			b, err := rows.cursor.Next()
 			if b == nil || err != nil {
 				return err
 			}
@@ -561,7 +462,7 @@ func (x *interpreter) finish(p Plan, st ast.Statement, params []types.Datum) (n 
 		return 0, err
 	}
 	defer rows.close()
-	if rows.kind != plan.KindSelect {
+	if p.Physical().Kind != plan.KindSelect {
 		n = rows.cursor.Affected()
 	}
 	return n, nil

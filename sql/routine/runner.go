@@ -1,11 +1,13 @@
 package routine
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -18,8 +20,8 @@ type Runner struct {
 	programs map[bodyKey]*program
 	triggers map[triggerKey]*triggerProgram
 	casts    map[castKey]Plan
-	// loops has the rows of the running loops over the result of a statement.
-	loops []*source
+	// suspended has the queries of the running loops and set functions.
+	suspended []*source
 	// unnamedCursors counts the cursors that were opened without a name.
 	unnamedCursors int
 }
@@ -90,10 +92,10 @@ func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Da
 		})
 		return result, err
 	}
-	err := r.runSQL(ec, c, args, true, func(b *sqlBody, row types.Row) error {
-		result = b.value(c.T, row)
+	err := r.runSQL(ec, c, args, rowReceiver{first: true, begin: func() { result = types.Null }, row: func(d types.Datum) error {
+		result = d
 		return nil
-	})
+	}})
 	if err == nil && f.Procedure && len(f.Outputs()) > 0 && result.IsNull() && c.T.Family == types.FamRecord {
 		return result, sqlstate.New(sqlstate.FunctionExecutedNoReturn, "procedure returned null record")
 	}
@@ -127,13 +129,20 @@ func (r *Runner) BindCast(ec *expr.EvalContext, from, to *types.T) (expr.Expr, e
 	return bind.BindCall(ec.Ctx, pc, k.Function, []*types.T{from})
 }
 
-// CallRoutineSet implements expr.Routines. It computes all rows at once, because all statements must run even if the caller does
-// not read all rows.
+// CallRoutineSet implements expr.Routines. As in PostgreSQL, a function in PL/pgSQL computes all its rows at once.
 func (r *Runner) CallRoutineSet(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {
-	f := c.Fn.Routine.(*catalog.Function)
-	if f.Language == catalog.LanguageC {
+	switch f := c.Fn.Routine.(*catalog.Function); f.Language {
+	case catalog.LanguageC:
 		return r.callLinked(ec, c, f, args)
+	case catalog.LanguageSQL:
+		return &sqlSet{runner: r, ec: ec, call: c, args: args}, nil
 	}
+	return r.computeSet(ec, c, args)
+}
+
+// computeSet returns all rows of a function in SQL or PL/pgSQL.
+func (r *Runner) computeSet(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (*expr.RowSet, error) {
+	f := c.Fn.Routine.(*catalog.Function)
 	set := &expr.RowSet{Values: true}
 	mem := r.host.Memory().NewAccount()
 	defer mem.Close()
@@ -148,7 +157,23 @@ func (r *Runner) CallRoutineSet(ec *expr.EvalContext, c *expr.Call, args []types
 			return err
 		})
 	}
-	return set, r.runSQL(ec, c, args, false, func(b *sqlBody, row types.Row) error { return add(b.value(c.T, row)) })
+	return set, r.runSQL(ec, c, args, rowReceiver{row: add, begin: func() { set.Rows = nil }})
+}
+
+// Suspended returns the plans of the running loops and set functions.
+func (r *Runner) Suspended() (plans []*plan.Physical) {
+	for _, rows := range r.suspended {
+		if rows.cursor != nil {
+			plans = append(plans, rows.cursor.Plan())
+		}
+	}
+	return plans
+}
+
+// endSuspended closes an element of r.suspended.
+func (r *Runner) endSuspended(rows *source) {
+	r.suspended = slices.DeleteFunc(r.suspended, func(other *source) bool { return other == rows })
+	rows.close()
 }
 
 // rowOfNulls replaces NULL of a row type by a row whose fields are NULL, as RETURN NEXT does in PostgreSQL.

@@ -31,11 +31,37 @@ type sqlBody struct {
 	whole bool
 }
 
-// runSQL runs a body in SQL, and calls row for each row of its last statement. If first is true, it calls row at most once.
-func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, args []types.Datum, first bool, row func(*sqlBody, types.Row) error) error {
+// rowReceiver gets the result of a function in SQL.
+type rowReceiver struct {
+	// begin is called before the first row, and again if the statement starts over.
+	begin func()
+	row   func(types.Datum) error
+	// first says that only the first row counts.
+	first bool
+}
+
+// runSQL runs a body in SQL.
+func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, args []types.Datum, to rowReceiver) error {
 	f := c.Fn.Routine.(*catalog.Function)
+	if f.Procedure { // CALL has an argument for each OUT parameter
+		args = inputsOf(f, args)
+	}
+	return r.inSQL(f, func() error {
+		b, last, err := r.runToLast(ec, c, args)
+		if last == nil || err != nil {
+			return err
+		}
+		return r.atSnapshot(f.Volatility == 'v', last, func() error {
+			to.begin()
+			return r.runStatement(ec, b, last, args, to.first, func(row types.Row) error { return to.row(b.value(c.T, row)) })
+		})
+	})
+}
+
+// inSQL calls body in the frame of a function in SQL.
+func (r *Runner) inSQL(f *catalog.Function, body func() error) error {
 	return r.host.Enter(f, nil, func() error {
-		err := r.runStatements(ec, c, f, args, first, row)
+		err := body()
 		if e, ok := err.(*sqlstate.Error); ok && e.Where == "" {
 			at := *e
 			at.Where, at.ByteOffset = "SQL function \""+f.Name+"\"", 0
@@ -45,55 +71,54 @@ func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, args []types.Datum, 
 	})
 }
 
-func (r *Runner) runStatements(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum, first bool, row func(*sqlBody, types.Row) error) error {
-	if f.Procedure { // CALL has an argument for each OUT parameter
-		args = inputsOf(f, args)
-	}
-	b, err := r.bodyOf(f, c)
+// runToLast runs the statements of a body, except for the one that computes the result. It returns the usable plan of that statement, or
+// nil if the function returns nothing.
+func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (b *sqlBody, last Plan, err error) {
+	f := c.Fn.Routine.(*catalog.Function)
+	b, err = r.bodyOf(f, c)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	for i := range b.statements {
 		if b.statements[i] == nil {
 			if err := r.runUtility(f, c, &b.source[i], args); err != nil {
-				return err
+				return nil, nil, err
 			}
 			continue
 		}
 		if p := b.statements[i].Physical(); !p.ReadOnly {
 			if f.Volatility != 'v' {
-				return notVolatile(b.asts[i])
+				return nil, nil, notVolatile(b.asts[i])
 			}
 			if err := r.host.CheckWritable(p, b.asts[i]); err != nil {
-				return err
+				return nil, nil, err
 			}
 		}
 		p, ok, err := r.use(f, b, i, args)
 		if err != nil {
-			return err
+			return nil, nil, err
 		} else if !ok { // a table has changed since the statement was planned
 			clear(r.bodies)
 			if err := r.checkArguments(f, c); err != nil {
-				return err
+				return nil, nil, err
 			}
 			if b, err = r.bodyOf(f, c); err != nil {
-				return err
+				return nil, nil, err
 			}
 			if p, ok, err = r.use(f, b, i, args); err != nil {
-				return err
+				return nil, nil, err
 			} else if !ok {
-				return sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
+				return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
 			}
 		}
-		var take func(types.Row) error
 		if i == len(b.statements)-1 && c.T.OID != types.OIDVoid && b.casts != nil {
-			take = func(in types.Row) error { return row(b, in) }
+			return b, p, nil
 		}
-		if err := r.runStatement(ec, b, p, args, first, take); err != nil {
-			return err
+		if err := r.atSnapshot(f.Volatility == 'v', p, func() error { return r.runStatement(ec, b, p, args, false, nil) }); err != nil {
+			return nil, nil, err
 		}
 	}
-	return nil
+	return b, nil, nil
 }
 
 // use chooses the plan of a statement for the arguments, and calls Host.Use.
@@ -177,7 +202,7 @@ func (r *Runner) runStatement(ec *expr.EvalContext, b *sqlBody, p Plan, args []t
 			continue
 		}
 		for k := range batch.Len() {
-			out, err := r.resultRow(ctx.Eval, b, batch, batch.RowAt(k))
+			out, err := r.resultRow(ctx.Eval, b, batch.ReadRow(make(types.Row, 0, len(batch.Cols)), batch.RowAt(k)))
 			if err != nil {
 				return err
 			}
@@ -195,11 +220,11 @@ func (r *Runner) runStatement(ec *expr.EvalContext, b *sqlBody, p Plan, args []t
 	}
 }
 
-// resultRow converts row i of the last statement to the types of the function's result.
-func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, batch *types.Batch, i int) (types.Row, error) {
-	out := make(types.Row, len(b.casts))
+// resultRow converts a row of the last statement to the types of the function's result. It reuses the memory of in.
+func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, in types.Row) (types.Row, error) {
+	out := in[:len(b.casts)]
 	for c, cast := range b.casts {
-		d := batch.Cols[c].Get(i)
+		d := in[c]
 		var err error
 		switch {
 		case cast.UserDefined:

@@ -222,26 +222,26 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	x.shareArrays()
-	// Read all rows first, because the body may change the tables of the query.
-	rows, err := x.open(&st.Query, (*source).materialize)
+	first, later := loopRowsFirst, loopRows
+	if x.host.MayEnd(true) == nil { // PostgreSQL reads no row early where the loop could commit
+		first, later = 1, 1
+	}
+	rows, err := x.open(&st.Query, func(rows *source) error { return rows.readAndSuspend(first, x.volatile()) })
 	if err != nil {
 		return flow{}, err
 	}
-	defer rows.close()
-	x.loops = append(x.loops, rows)
-	defer func() { x.loops = slices.Delete(x.loops, len(x.loops)-1, len(x.loops)) }()
-	if rows.cursor != nil {
-		defer rows.cursor.Activate()()
-	}
+	x.suspended = append(x.suspended, rows)
+	defer x.endSuspended(rows)
 	ran := false
-	rows.wants(loopRowsFirst)
 	end, err := x.loop(st.Label, func() (bool, error) {
+		if len(rows.ahead) == 0 {
+			if err := rows.readAhead(later); err != nil {
+				return false, err
+			}
+		}
 		row, err := rows.next()
 		if err != nil || row == nil {
 			return false, err
-		}
-		if !ran {
-			rows.wants(loopRows)
 		}
 		ran = true
 		return true, x.assignRow(st.Targets, row, rows.columns)
@@ -403,7 +403,7 @@ func (x *interpreter) checkRow(d types.Datum) error {
 
 // returnQuery executes RETURN QUERY.
 func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
-	rows, err := x.open(q, (*source).materialize)
+	rows, err := x.open(q, (*source).detach)
 	if err != nil {
 		return err
 	}
@@ -428,7 +428,6 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 	for _, f := range want {
 		shape.Append(f.Name, f.Type, types.Null)
 	}
-	rows.wants(0)
 	n := int64(0)
 	for {
 		row, err := rows.next()
@@ -482,7 +481,7 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 		if st.Statement.Dynamic == nil && !st.Into.Strict {
 			check = plpgsql.CheckNamed(x.ec.Session, "too_many_rows")
 		}
-		for more := first != nil && (st.Into.Strict || rows.writes || check != ""); more; {
+		for more := first != nil && (st.Into.Strict || rows.writes() || check != ""); more; {
 			second, err := rows.next()
 			if err != nil {
 				return err
@@ -492,13 +491,13 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 			}
 			tooMany := sqlstate.New(sqlstate.TooManyRows, "query returned more than one row").
 				WithHint("Make sure the query returns a single row, or use LIMIT 1.")
-			if st.Into.Strict || rows.kind != plan.KindSelect && st.Statement.Dynamic == nil {
+			if st.Into.Strict || rows.writes() && rows.cursor.Plan().Kind != plan.KindSelect && st.Statement.Dynamic == nil {
 				return tooMany
 			}
 			if err := check.Report(tooMany, x.host.Notice); err != nil {
 				return err
 			}
-			check, more = "", rows.writes
+			check, more = "", rows.writes()
 		}
 		return nil
 	})

@@ -76,7 +76,7 @@ func (silent) SetConversion(*types.Settings)              {}
 func (silent) BeginRows([]Column, []int16) error          { return nil }
 func (silent) Batch(*types.Batch, int, int) error         { return nil }
 func (silent) Row(types.Row) error                        { return nil }
-func (silent) DiscardRows()                               {}
+func (silent) DiscardRows(bool)                           {}
 func (silent) Complete(Tag) error                         { return nil }
 func (silent) Suspended() error                           { return nil }
 func (silent) Empty() error                               { return nil }
@@ -122,8 +122,9 @@ type Results interface {
 	// Batch sends the rows [from, to) of b. It does not keep b.
 	Batch(b *types.Batch, from, to int) error
 	Row(row types.Row) error
-	// DiscardRows removes the rows at the end of the output that have not been sent.
-	DiscardRows()
+	// DiscardRows removes the rows of the current result that have not been sent, and also their description if described is set. It
+	// keeps the notices between them.
+	DiscardRows(described bool)
 	// Complete reports the end of a statement. Suspended reports that an Execute has reached its row limit. Empty reports an
 	// empty statement.
 	Complete(tag Tag) error

@@ -28,12 +28,6 @@ type Frame struct {
 	User   string
 	UserID catalog.ID
 	Limits Limits
-	// OwnSnapshots means that each statement of a volatile PL/pgSQL function takes a new snapshot, as READ COMMITTED requires. It
-	// is false while a statement reads tables, because the statement would otherwise see rows of two snapshots.
-	//
-	// OuterSnapshots is the value of OwnSnapshots outside of the running statement. AFTER triggers use this value, because they
-	// run when the statement has read all its rows.
-	OwnSnapshots, OuterSnapshots bool
 	// Stable means that the innermost function is not volatile.
 	Stable bool
 	// MayEndTransaction means that the code may execute COMMIT and ROLLBACK.
@@ -151,14 +145,6 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 // RunsUserCode reports whether user-defined functions and the CHECK constraints of domains may run. A superuser turns them off to load
 // the definitions of other roles. The scripts of extensions are exempt, because only an administrator can install their files.
 func (s *State) RunsUserCode() bool { return !s.Vars.NoUserCode || s.Installing != 0 }
-
-// KeepSnapshot makes the functions that a statement calls use the statement's snapshot, until end is called. This applies only if
-// the statement reads tables.
-func (f *Frame) KeepSnapshot(reads bool) (end func()) {
-	own, outer := f.OwnSnapshots, f.OuterSnapshots
-	f.OwnSnapshots, f.OuterSnapshots = own && !reads, own
-	return func() { f.OwnSnapshots, f.OuterSnapshots = own, outer }
-}
 
 // mayChangeRole returns an error if a setting determines the role and the current frame does not allow a change.
 func (s *State) mayChangeRole(setting string) error {

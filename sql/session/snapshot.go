@@ -26,6 +26,7 @@ const StaleAgeMax = time.Minute
 // TakeSnapshot starts a statement in the open transaction. Its snapshot is as old as max_staleness permits. tables is
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
+	s.Txn.Reading = s.Txn.Reading || p.ReadsTables()
 	if s.Txn.onStandby {
 		if s.IsFirst() && !s.Txn.KV.Used() && len(s.Active) == 0 { // p may be newer than the transaction
 			s.MaybeReadStandby()

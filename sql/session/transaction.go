@@ -70,11 +70,11 @@ type Txn struct {
 	Deferred write.Deferred
 	// Changes contains the numbers of written rows.
 	Changes stats.Changes
-	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
-	// restart the transaction without telling the client.
+	// Statements is the number of statements that have finished or are suspended. After the first one, the client has received results,
+	// so the server cannot restart the transaction without telling the client.
 	Statements int
-	// TookMark means that a portal has taken a txn.Mark, which a restart would invalidate.
-	TookMark bool
+	// Reading means that the client's statement has begun a query that may still read tables at the active snapshot.
+	Reading bool
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
@@ -276,7 +276,7 @@ func (s *State) CheckWritablePlan(p *plan.Physical, st ast.Statement) error {
 // IsFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
 // transaction.
 func (s *State) IsFirst() bool {
-	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.TookMark
+	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0
 }
 
 // TransactionID returns the ID of the session's transaction, or zero if there is none.
@@ -316,7 +316,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 func (s *State) ResetTxn() {
 	t := &s.Txn
 	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.onStandby = nil, nil, 0, false, false
-	t.Block, t.EndsWithStatement, t.TookMark, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
+	t.Block, t.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
 	t.Numbers = TxnNumbers{}

@@ -310,7 +310,10 @@ func (e *evaluation) op(i int) error {
 	o := &e.b.Ops[i]
 	switch o.Kind {
 	case kv.OpGet:
-		return e.get(i, o)
+		if err := e.get(i, o); err != nil || o.Lock == kv.LockNone {
+			return err
+		}
+		return e.findRowEnd(o)
 	case kv.OpScan:
 		return e.scan(i, o)
 	case kv.OpPut, kv.OpDelete:
@@ -412,7 +415,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		return nil
 	}
 	if o.IfAbsent {
-		if err := e.lockIfAbsent(o, res.Found); err != nil {
+		if err := e.lockIfAbsent(i, o, res.Found); err != nil {
 			return err
 		}
 	}
@@ -444,21 +447,42 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	return nil
 }
 
+// findRowEnd sets PushedTS of a locking OpGet that has been evaluated.
+//
+// A hot row has a newer version for nearly each request, and to read all of these would be slow. So the engine remembers which keys may
+// have been deleted or replaced recently. It misses only versions that were written before this lease, which are below the floor of the
+// timestamp cache.
+func (e *evaluation) findRowEnd(o *kv.Op) (err error) {
+	since := o.RefreshFrom
+	if o.PushedTS = 0; since == 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
+		return nil
+	}
+	if e.req.NoIntents || !e.c.MetIntents() {
+		if max(e.p.r.Engine().EndBound(o.Key), e.req.Cache.Floor()) <= since {
+			return nil
+		}
+	}
+	o.PushedTS, err = e.c.RowEnd(o.Key, since)
+	return err
+}
+
 // lockIfAbsent takes the lock of an OpGet with IfAbsent, whose key was just read. The latch keeps the key unchanged meanwhile.
 //
 // An absent key is locked as usual, so only one transaction can insert it. The read of an existing key relies on no lock: the
 // timestamp cache records it, so later writers commit above it, and the coordinator verifies it like a plain read (I12). The wait
 // for a writer therefore protects nothing. It only gives PostgreSQL's answer, which depends on the outcome of that writer. The
-// request waits only once, because a contended row always has a next writer.
-func (e *evaluation) lockIfAbsent(o *kv.Op, exists bool) (err error) {
+// request waits only once for each key, because a contended row always has a next writer.
+func (e *evaluation) lockIfAbsent(i int, o *kv.Op, exists bool) (err error) {
 	p, st, t := e.p, e.st, e.b.Txn
 	proceed := true
 	if exists {
 		o.Until = 0
 		p.locks.ReleaseSince(t, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
-		if !st.watched {
-			st.watched, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait)
-			proceed = !st.watched
+		if i >= st.watched {
+			var waits bool
+			if waits, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait); waits {
+				st.watched, proceed = i+1, false
+			}
 		}
 	} else {
 		o.Until = p.guarantee(t.ID, e.req.Lease.Until)

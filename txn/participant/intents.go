@@ -33,15 +33,14 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 	}
 	req := mvcc.IntentRequest{
 		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t, MinTS: e.aboveReads(o.Key, t.WriteTS),
-		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent,
+		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent, Replaces: o.Replaces, DropFrom: o.UnlockFrom,
 	}
 	if !req.Bare {
 		req.Newest, req.Blind = e.blind(o)
 	}
 	ts, err := mvcc.WriteIntent(e.c, e.write(), &req, &e.req.Stats)
-	o.Exists = err == mvcc.ErrExists
-	if o.Exists {
-		o.TS = ts
+	if o.Result &^= kv.Exists; err == mvcc.ErrExists {
+		o.Result, o.TS = o.Result|kv.Exists, ts
 		return nil
 	}
 	if err != nil {

@@ -80,9 +80,12 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 		o := &e.b.Ops[i]
 		n := newest[i]
 		e.inOrder(o.Key, commit, t.ID)
-		if o.Kind == kv.OpPut {
+		switch {
+		case o.Replaces:
+			mvcc.Replace(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
+		case o.Kind == kv.OpPut:
 			mvcc.Put(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
-		} else {
+		default:
 			// An absent key gets a tombstone too, as if an intent were resolved. It keeps later writes above this commit, and it
 			// can mark a moved row (keys.Moved).
 			mvcc.Delete(e.write(), o.Key, commit, n, &e.req.Stats)

@@ -19,8 +19,8 @@ import (
 type request struct {
 	waiter  locktable.Waiter
 	waiting bool // waiter is in a queue
-	// watched is true once the request has waited for the writers of its key (lockIfAbsent).
-	watched bool
+	// watched is the number of operations that no longer wait for the writers of their keys (lockIfAbsent).
+	watched int
 	// intent is the intent to wait for if it could not be added to the lock table.
 	intent *kv.Conflict
 	// met has all intents that a scan has met, if there were several. While the request waits for the first one, it pushes all of
@@ -128,7 +128,7 @@ func (st *request) begin(b *kv.Batch) {
 func (st *request) reset() {
 	st.waiting, st.intent, st.refused, st.search, st.pushTS = false, nil, nil, nil, 0
 	st.toResolve, st.triedResolve, st.suspects, st.tookSuspects = nil, false, nil, false
-	st.hasSelf, st.widened, st.started, st.watched = false, false, false, false
+	st.hasSelf, st.widened, st.started, st.watched = false, false, false, 0
 	st.ended, st.forgotten, st.asked = false, false, nil
 	clear(st.resolved)
 	st.resolved, st.removed = st.resolved[:0], st.removed[:0]
@@ -396,7 +396,7 @@ func (p *Participant) supersede(h *kv.Header, ops []kv.Op) {
 
 // hasIntent reports whether o has written an intent on a locked key. o has been applied.
 func hasIntent(o *kv.Op) bool {
-	return o.Lock != kv.LockNone && !o.Exists && (o.Kind == kv.OpPut || o.Kind == kv.OpDelete)
+	return o.Lock != kv.LockNone && o.Result&kv.Exists == 0 && (o.Kind == kv.OpPut || o.Kind == kv.OpDelete)
 }
 
 // applied wakes the requests that wait for intents which were resolved.

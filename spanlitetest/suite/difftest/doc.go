@@ -25,6 +25,8 @@
 //
 // TestWrites generates triggers, constraints and partitions, and makes each change in many forms (writes_test.go).
 //
+// TestSchedules generates routines and triggers, and runs the statements of several sessions step by step (schedules_test.go).
+//
 // # Recordings
 //
 // Each file testdata/diff/*.out has PostgreSQL's answers to the statements of the file beside it. TestFiles checks them while it

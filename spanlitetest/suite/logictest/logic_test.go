@@ -2,6 +2,7 @@ package logictest
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -89,7 +90,8 @@ func TestIsolationCluster(t *testing.T) {
 	config := threeNodes(t)
 	// The leases must stay in place. After a transfer, recent writes are uncertain for older snapshots, and a read may fail.
 	require.NoError(t, exec(t.Context(), connect(t.Context(), t, config), "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'"))
-	for _, name := range []string{"isolation_rc", "isolation_rr", "isolation_ser", "for_update_rc", "moved_rows_rc", "changed_keys_rc", "savepoint_locks", "exclusion", "merge"} {
+	for _, name := range []string{"isolation_rc", "isolation_rr", "isolation_ser", "for_update_rc", "moved_rows_rc", "row_identity_rc", "unique_waits_rc",
+		"changed_keys_rc", "savepoint_locks", "exclusion", "merge"} {
 		t.Run(name, func(t *testing.T) { runFile(t, config, "testdata/logic/"+name+".test", name, plain, "") })
 	}
 }
@@ -424,4 +426,27 @@ func readResult(rr *pgconn.ResultReader) answer {
 	tag, err := rr.Close()
 	a.count, a.err = tag.RowsAffected(), err
 	return a
+}
+
+// TestSnapshotsAwayFromLeases runs the files about the snapshots of functions on a node without leases, and on a gateway node. Both
+// may send a statement to the node that has its rows.
+func TestSnapshotsAwayFromLeases(t *testing.T) {
+	if *serverURL != "" || *rewrite || testing.Short() {
+		t.Skip("for a cluster of our own")
+	}
+	const follower, gateway = 2, 4
+	c := cluster.Start(t, cluster.Options{Nodes: gateway, Config: func(node int, cfg *server.Config) {
+		cfg.Locality, cfg.Gateway = fmt.Sprint("node=", node), node == gateway
+	}})
+	for _, node := range []int{follower, gateway} {
+		config := func(database string) *pgconn.Config {
+			return testcluster.ConnConfig(c, node, cmp.Or(database, "defaultdb"))
+		}
+		require.NoError(t, exec(t.Context(), connect(t.Context(), t, config), "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'"))
+		for _, name := range []string{"snapshots_rc", "row_identity_rc"} {
+			t.Run(fmt.Sprint(name, "/", node), func(t *testing.T) {
+				runFile(t, config, "testdata/logic/"+name+".test", fmt.Sprint(name, node), plain, "")
+			})
+		}
+	}
 }

@@ -64,11 +64,11 @@ func (o *Object) Freeze(ctx context.Context) error {
 		return err
 	}
 	if size >= catalog.LargeObjectChunk { // Size has not read all chunks
-		if err := o.txn.Settle(ctx, txn.ForOutput); err != nil {
+		if err := o.txn.Settle(ctx, txn.ForTimestamp); err != nil {
 			return err
 		}
 	}
-	o.at, o.size = o.txn.Frozen(), size
+	o.at, o.size = o.txn.Frozen(o.txn.Mark()), size
 	return nil
 }
 

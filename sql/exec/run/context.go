@@ -84,7 +84,7 @@ type Env struct {
 		SequenceRow(ctx context.Context, seq *catalog.Sequence) (types.Row, error)
 	}
 
-	// innermostMark is State.mark of the innermost execution.
+	// innermostMark is the write mark of the innermost execution or call.
 	innermostMark txn.Mark
 	// nested is the snapshot of new executions in the same transaction, unless this has taken a later one (NestAtNewest).
 	nested txn.View
@@ -94,8 +94,6 @@ type Env struct {
 type Context struct {
 	*Env
 	Statement
-	// AtBind hides the writes that the transaction has made since a query was bound. It may be nil. Otherwise the plan must not write.
-	AtBind txn.Mark
 	// Analyze enables statistics for each plan node (EXPLAIN ANALYZE).
 	Analyze bool
 }

@@ -26,8 +26,7 @@ type State struct {
 	// Returned is the number of batches that the cursor has returned.
 	Returned int
 
-	// mark hides the writes of the statement from its reads, or is nil. The query of a stable function has its caller's.
-	// Other queries have Context.AtBind.
+	// mark is the last own write that the reads see (snapshot.go). It is nil if they cannot meet a later one.
 	mark txn.Mark
 	// workers is nil before the first task.
 	workers *workerPool
@@ -37,22 +36,20 @@ type State struct {
 // Enter makes r the innermost execution of its session. The caller must pass the result to Leave.
 func (r *State) Enter() (outer txn.Mark) {
 	*r.Active = append(*r.Active, r.Plan)
-	if outer, r.mark = r.innermostMark, r.AtBind; r.Stable {
-		r.mark = outer
-	}
-	r.innermostMark = r.mark
+	outer, r.innermostMark = r.innermostMark, r.mark
 	return outer
 }
 
-// Leave returns the session and its transaction to the outer execution.
+// Leave returns the session to the outer execution.
 func (r *State) Leave(outer txn.Mark) {
-	r.innermostMark, r.mark = outer, nil
+	r.innermostMark = outer
 	*r.Active = (*r.Active)[:len(*r.Active)-1]
 	r.Returned++
 }
 
-// Release frees the cache and waits for the workers. The operators must be closed.
+// Release frees the cache and the write mark, and waits for the workers. The operators must be closed.
 func (r *State) Release() {
+	r.CloseMark()
 	if r.Cache != nil {
 		r.Cache.Release(r.Mem)
 	}

@@ -33,8 +33,8 @@ func (r *State) Xmin(c *TableCodec, key, value []byte, ts hlc.Timestamp) (uint32
 		return rowenc.VersionXID(ts), nil
 	}
 	xid := r.AtSnapshot().XID()
-	if r.mayHideWrite(key) {
-		return xid, nil // to write this value again would undo the newer one
+	if changed, err := r.ChangedSinceMark(key); changed || err != nil {
+		return xid, err // to write this value again would undo the newer one
 	}
 	return xid, r.AtSnapshot().Write(r.Ctx, txn.Write{Key: key, Value: rowenc.AppendStamp(value[:len(value):len(value)], xid), Amend: true})
 }

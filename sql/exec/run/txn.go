@@ -5,7 +5,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -26,6 +25,11 @@ type Snapshots interface {
 	Meta() *kv.TxnMeta
 	Newest() txn.Snapshot
 	Mark() txn.Mark
+	StepStatement() bool
+	Settle(ctx context.Context, why txn.Purpose) error
+	Frozen(writes txn.Mark) txn.Snapshot
+	Resume(frozen txn.Snapshot) txn.Depth
+	LeaveCall(outer txn.Depth)
 	Local(start, end []byte) bool
 	Fork(at txn.Snapshot, start, end []byte) txn.Fork
 	SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool)
@@ -46,7 +50,6 @@ type Locker interface {
 	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
 	UnlockSince(ctx context.Context, seq uint32) error
 	UnlockReads(ctx context.Context, reads []txn.Read) error
-	CheckMoved(ctx context.Context, at txn.Snapshot, spans []keys.Span, since hlc.Timestamp) error
 }
 
 // ReadTimestamp returns the timestamp of t's snapshot.
@@ -63,57 +66,12 @@ func (t Txn) AtNewest() Txn {
 	return t
 }
 
-// AtSnapshot returns the transaction at the statement snapshot.
-func (r *State) AtSnapshot() Txn {
-	t := r.WithWrites()
-	t.At.Writes, t.At.Unrecorded = r.mark, r.Unrecorded
-	if r.Cache != nil {
-		t.From = r.Cache
-	}
-	return t
-}
-
-// WithWrites is like AtSnapshot, but its reads see all writes. The checks of keys and constraints must use it.
-func (r *State) WithWrites() Txn { return r.Txn }
-
-// HideWrites keeps the following writes out of the statement snapshot, which its stable functions share, until end is called.
-func (r *State) HideWrites() (end func()) {
-	r.mark = r.WithWrites().Mark()
-	r.innermostMark = r.mark
-	return func() {
-		r.mark.Close()
-		r.mark, r.innermostMark = nil, nil
-	}
-}
-
 // NestAtNewest calls f, whose statements read the values that are committed now.
 func (r *State) NestAtNewest(f func() error) error {
 	defer func(outer txn.View) { r.nested = outer }(r.nested)
 	r.nested = r.WithWrites().AtNewest().View
 	return f()
 }
-
-// ChangedSinceBind reports whether the transaction has changed a row since the query was bound. As in PostgreSQL, a query that locks
-// rows skips such a row, because it can neither see the new version nor lock the old one.
-func (r *State) ChangedSinceBind(key []byte) bool {
-	return r.AtBind != nil && r.AtBind.Changed(key)
-}
-
-// mayHideWrite reports whether the transaction may have a newer write of a key than the one that the statement reads.
-func (r *State) mayHideWrite(key []byte) bool {
-	return r.mark != nil && (r.mark != r.AtBind || r.mark.Spilled() || r.mark.Changed(key))
-}
-
-// ShowWrites lets the following executions see all writes, until restore is called. A volatile function calls it, because the stable
-// functions that it calls must see its writes.
-func (e *Env) ShowWrites() (restore func()) {
-	outer := e.innermostMark
-	e.innermostMark = nil
-	return func() { e.innermostMark = outer }
-}
-
-// HidesWrites reports whether the running statement hides writes from its stable functions.
-func (e *Env) HidesWrites() bool { return e.innermostMark != nil }
 
 // ReadsUnrecorded reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
 // job queue would conflict at SERIALIZABLE, because each reads the jobs that others have taken.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -15,8 +16,9 @@ import (
 type pointSource struct {
 	r    *State
 	lock txn.Locking
-	// points are the spans that have not been read. Each is a single key.
+	// Each of points is a single key. The first done of them have been read.
 	points []span
+	done   int
 	keys   [][]byte
 	pager  run.KeyPager
 	page   run.PageBuffer
@@ -28,21 +30,30 @@ func allPoints(spans []span) bool {
 }
 
 func (p *pointSource) open(r *State, points []span, lock txn.Locking) {
-	p.r, p.points, p.lock = r, points, lock
+	p.r, p.points, p.done, p.lock = r, points, 0, lock
 }
 
 func (p *pointSource) Next() (run.Page, error) {
-	if len(p.points) == 0 {
+	if p.done == len(p.points) {
 		return run.Page{}, nil
 	}
 	p.keys = p.keys[:0]
-	for _, sp := range p.points[:min(len(p.points), types.BatchSize)] {
+	for _, sp := range p.points[p.done:min(len(p.points), p.done+types.BatchSize)] {
 		p.keys = append(p.keys, sp.start)
 	}
 	page := p.page.Empty()
-	done, err := p.pager.Read(p.r.State, (*run.State).GetEach, p.keys, p.lock, page)
-	p.points = p.points[done:]
+	get := (*run.State).GetEach
+	if p.lock.Strength != kv.LockNone {
+		get = p.lockEach
+	}
+	done, err := p.pager.Read(p.r.State, get, p.keys, p.lock, page)
+	p.done += done
 	return run.Page{Rows: page}, err
+}
+
+// lockEach is like run.State.GetEach, but follows a row that has moved to another one of the keys.
+func (p *pointSource) lockEach(r *run.State, ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	return r.AtSnapshot().GetMoved(r.Ctx, ks, lock, following(p.r, p.points), f)
 }
 
 // indexJoin reads the table rows of the entries of a secondary index. It looks up at most a batch of them at a time.

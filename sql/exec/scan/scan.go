@@ -342,7 +342,9 @@ func (s *scanOp) batch() (*types.Batch, error) {
 	s.dec.Begin()
 	for {
 		if s.page != nil {
-			if result := s.fill(); result != nil {
+			if result, err := s.fill(); err != nil {
+				return nil, err
+			} else if result != nil {
 				return s.readResult(result)
 			}
 		}
@@ -362,7 +364,7 @@ func (s *scanOp) batch() (*types.Batch, error) {
 }
 
 // fill passes the next rows of the page to the decoder. If the next entry is a result of pushdown with rows, it returns that instead.
-func (s *scanOp) fill() (result []byte) {
+func (s *scanOp) fill() (result []byte, err error) {
 	s.dec.Expect(len(s.keys) + s.page.Count)
 	for ; len(s.keys) > 0 && !s.dec.Full(); s.keys = s.keys[1:] {
 		if !s.counts.skips() {
@@ -379,20 +381,25 @@ func (s *scanOp) fill() (result []byte) {
 			break // the rows in the decoder come before the result
 		}
 		s.pos = next
+		changed := false
+		if s.lock.NoWrite && !s.r.Plan.Writes() { // a query can neither see the new version of such a row, nor lock the old one
+			if changed, err = s.r.ChangedSinceMark(key); err != nil {
+				return nil, err
+			}
+		}
 		switch {
 		case isResult:
 			if value[0] != resultGroups { // nextPage has merged the groups
-				return value
+				return value, nil
 			}
-		case s.planned.Lock != nil && s.r.ChangedSinceBind(key):
-		case !s.counts.skips():
+		case !changed && !s.counts.skips():
 			s.dec.Add(key, value, ts)
 			if s.dec.WantsExcerpts {
 				s.dec.Excerpts = append(s.dec.Excerpts, s.found.Excerpts.Of(key))
 			}
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // nextPage sets s.page to the next page of the source, or to nil at the end.

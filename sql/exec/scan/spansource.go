@@ -2,6 +2,7 @@ package scan
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 
@@ -14,6 +15,16 @@ import (
 
 // span is a range of an index. If end is nil, the span is the single key start.
 type span struct{ start, end []byte }
+
+// following returns txn.ScanOptions.Moved for a locking scan of spans. The spans are all conditions of such a scan, so a row that has
+// moved still satisfies them if its new key is inside.
+func following(r *State, spans []span) func(key []byte) bool {
+	return func(key []byte) bool {
+		return slices.ContainsFunc(spans, func(sp span) bool {
+			return bytes.Equal(key, sp.start) || bytes.Compare(key, sp.start) > 0 && bytes.Compare(key, sp.end) < 0
+		}) && r.FollowRow(key)
+	}
+}
 
 // appendSpans appends spans in the form that transactions take.
 func appendSpans(dst []keys.Span, spans []span) []keys.Span {
@@ -139,8 +150,9 @@ func (s *spanSource) readKey() (run.Page, error) {
 // readCurrent reads a page of the current span.
 func (s *spanSource) readCurrent() (run.Page, error) {
 	opt := txn.ScanOptions{Reverse: s.n.Reverse, MaxBytes: s.bytes, MaxRows: s.maxRows, Lock: s.lock}
-	if s.n.Limit > 0 && s.lock.Strength != kv.LockNone {
-		opt.MaxRows = s.n.Limit // other transactions would have to wait for surplus locks
+	if s.lock.Strength != kv.LockNone {
+		opt.Moved = following(s.r, s.spans)
+		opt.MaxRows = cmp.Or(s.n.Limit, opt.MaxRows) // other transactions would have to wait for surplus locks
 	}
 	if s.pushes() && !s.local {
 		opt.Filter = s.push.rowFilter(false)

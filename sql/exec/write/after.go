@@ -73,7 +73,7 @@ func (r *State) queueEvents(events ...TriggerEvent) {
 
 // Finish runs the checks, the actions of foreign keys and the AFTER triggers of the statement.
 func (r *State) Finish() (err error) {
-	if r.Load != nil {
+	if r.passDeferred(); r.Load != nil {
 		err = r.Load.add(r)
 	} else {
 		err = r.runQueues()
@@ -89,6 +89,7 @@ func (r *State) Finish() (err error) {
 
 // runQueues alternates between the constraints and the triggers until both queues are empty.
 func (r *State) runQueues() error {
+	defer r.passDeferred() // for the actions of foreign keys
 	if err := r.runConstraints(0); err != nil || len(r.events) == 0 {
 		return err
 	}

@@ -38,6 +38,8 @@ type change struct {
 	checkedAt int
 	// vacated says that the old row is already removed (pipeline.vacate). deleteQueued says that queueDelete has run.
 	vacated, deleteQueued bool
+	// vacatedAt is the sequence number of the transaction after that removal.
+	vacatedAt uint32
 }
 
 // event returns the kind of the change.
@@ -116,10 +118,10 @@ func (c *change) writeRows() error {
 	if err := c.to.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
 		return err
 	}
-	if c.from == nil || bytes.Equal(c.key, c.to.w.key) {
+	if c.from == nil {
 		return nil
 	}
-	return c.from.w.markMoved(c.key, c.to.w)
+	return c.markMove()
 }
 
 // count adds a change to the statistics of its tables.

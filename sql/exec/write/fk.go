@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"strings"
 
@@ -552,15 +553,15 @@ func (q *constraintQueue) newValues(a fkAction, child *plan.TableWrite, fk *cata
 // statement's snapshot and before that lock. So eachReference reads the newest versions instead of the snapshot. At REPEATABLE
 // READ, changing a row that is newer than the snapshot fails with 40001.
 //
-// If a row gets another primary key while eachReference waits for it, eachReference calls forget and searches again. The search does
-// not use the statement's snapshot, so the statement need not start over. It could not always do so, for example at the commit.
+// If a row leaves its key while eachReference waits for it, it may have got another primary key. Then eachReference calls forget and
+// searches again.
 func (q *constraintQueue) eachReference(
 	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
 	forget func(), fn func(key, value []byte) error,
 ) error {
 	for {
 		err := q.tryEachReference(parent, child, fk, values, strength, limit, fn)
-		if !rowHasMoved(err) {
+		if err != errRowLeft {
 			return err
 		}
 		if err := q.r.Canceled(); err != nil {
@@ -569,6 +570,8 @@ func (q *constraintQueue) eachReference(
 		forget()
 	}
 }
+
+var errRowLeft = errors.New("write: a referencing row has left its key")
 
 // tryEachReference is one search of eachReference.
 func (q *constraintQueue) tryEachReference(
@@ -612,7 +615,7 @@ func (q *constraintQueue) tryEachReference(
 	for start, end := span.Start, span.End; start != nil; start, ahead = bytes.Clone(page.resume), false {
 		if !ahead {
 			entries.Reset()
-			t := q.r.AtSnapshot().AtNewest()
+			t := q.r.WithWrites().AtNewest()
 			page.resume, err = t.Scan(q.r.Ctx, start, end, scan, &entries)
 			page.readAt = t.ReadTimestamp()
 			if err == nil {
@@ -624,8 +627,8 @@ func (q *constraintQueue) tryEachReference(
 		if err != nil {
 			return err
 		}
-		rowKeys, readAt := page.rowKeys, page.readAt
-		var newer ChangedKeys
+		rowKeys, left := page.rowKeys, false
+		lock.Since = page.readAt
 		err = q.r.getMany(rowKeys, lock, func(i int, value []byte, ts hlc.Timestamp) (err error) {
 			if limit > 0 && count >= limit {
 				return nil
@@ -634,9 +637,7 @@ func (q *constraintQueue) tryEachReference(
 			if ok {
 				ok, err = refers(rowKeys[i], value)
 			}
-			if ts > readAt {
-				newer.Add(rowKeys[i])
-			}
+			left = left || value == nil && ts > lock.Since
 			if !ok || err != nil {
 				return err
 			}
@@ -646,8 +647,8 @@ func (q *constraintQueue) tryEachReference(
 		if err != nil || limit > 0 && count >= limit {
 			return err
 		}
-		if err := newer.Check(q.r, readAt); err != nil {
-			return err
+		if left {
+			return errRowLeft
 		}
 	}
 	return nil

@@ -73,12 +73,12 @@ func (q *constraintQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey
 		}
 	}
 	page := b.pages[b.at]
-	b.pages[b.at] = referencePage{asked: true}
+	b.pages[b.at] = referencePage{asked: true, readAt: page.readAt}
 	return page, bytes.Equal(page.span.Start, prefix) && q.unwritten(page.span), nil
 }
 
 func (q *constraintQueue) unwritten(s keys.Span) bool {
-	_, ok := q.r.AtSnapshot().SharedSnapshot(s.Start, s.End)
+	_, ok := q.r.WithWrites().SharedSnapshot(s.Start, s.End)
 	return ok
 }
 
@@ -120,7 +120,7 @@ func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignK
 	for i, p := range pages {
 		scans[i] = txn.Page{Span: p.span, ScanOptions: txn.ScanOptions{MaxBytes: size}, Rows: &rows[i]}
 	}
-	t := q.r.AtSnapshot().AtNewest()
+	t := q.r.WithWrites().AtNewest()
 	err := run.ReadFirstPages(q.r.Ctx, t.View, scans, x == &child.Primary)
 	for i := 0; i < len(pages) && err == nil; i++ {
 		p := pages[i]
@@ -173,6 +173,7 @@ func (q *constraintQueue) lockAhead(rowKeys [][]byte, lock txn.Locking) error {
 				continue
 			}
 		}
+		lock.Since = b.pages[i].readAt
 		for _, key := range rowKeys {
 			s.prefetch.want(txn.Read{Key: key, Lock: lock})
 		}

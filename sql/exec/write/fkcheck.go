@@ -76,12 +76,12 @@ func (q *constraintQueue) verify(checks []fkCheck) error {
 
 // tryProbes completes the checks of all probes, or of none.
 func (q *constraintQueue) tryProbes(probes []fkProbe) (done int, err error) {
-	seq, search := q.r.AtSnapshot().Meta().Seq, q.search
+	seq, search := q.r.WithWrites().Meta().Seq, q.search
 	if slices.ContainsFunc(probes, func(p fkProbe) bool { return p.check.fk.Period }) {
 		search = q.searchPeriod
 	}
 	if err := search(probes); err == txn.ErrContended {
-		return 0, q.r.AtSnapshot().UnlockSince(q.r.Ctx, seq)
+		return 0, q.r.WithWrites().UnlockSince(q.r.Ctx, seq)
 	} else if err != nil {
 		return 0, err
 	}
@@ -226,7 +226,7 @@ func (q *constraintQueue) hasKey(c *fkCheck, ref *catalog.Table) (bool, error) {
 // transaction that changes or deletes the key locks the row first, and writes the entry when it commits. If there is no entry, or if the
 // row no longer has the key once it is locked, search tries again with a lock on the entry.
 func (q *constraintQueue) search(probes []fkProbe) error {
-	t := q.r.AtSnapshot()
+	t := q.r.WithWrites()
 	for i := range probes {
 		p := &probes[i]
 		if p.searching, p.found, p.next, p.err = p.key != nil, false, nil, nil; p.inSnapshot {
@@ -271,7 +271,7 @@ type probeReader func(q *constraintQueue, p *fkProbe, key, value []byte, ok bool
 func (q *constraintQueue) readInSnapshot(p *fkProbe, _, _ []byte, ok bool) error {
 	if p.searching = ok; ok {
 		p.err = &kv.RetryError{Reason: kv.RetryWriteTooOld, Conflict: kv.Conflict{Key: p.key}}
-	} else if from := p.part.ReadableFrom(); from > q.r.AtSnapshot().ReadTimestamp() { // the index may be newer than the snapshot
+	} else if from := p.part.ReadableFrom(); from > q.r.WithWrites().ReadTimestamp() { // the index may be newer than the snapshot
 		p.err = &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: from}
 	}
 	return nil
@@ -363,7 +363,7 @@ func (q *constraintQueue) readNext(t txn.View, probes []fkProbe, lock txn.Lockin
 func (q *constraintQueue) readAlone(t txn.View, p *fkProbe, lock txn.Locking, f probeReader) error {
 	key := p.next
 	value, ok, err := t.Get(q.r.Ctx, key, lock)
-	if err != nil && !rowHasMoved(err) {
+	if err != nil {
 		return err
 	}
 	p.next = nil

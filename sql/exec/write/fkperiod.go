@@ -99,9 +99,6 @@ func (q *constraintQueue) gaps(t txn.View, p *fkProbe, lock txn.Locking) (gaps [
 // overlapping returns the period of a row if the row has the values of a probe and overlaps its period. Otherwise it returns nil.
 func (q *constraintQueue) overlapping(t txn.View, p *fkProbe, rowKey []byte, lock txn.Locking) ([]types.Range, error) {
 	value, ok, err := t.Get(q.r.Ctx, rowKey, lock)
-	if rowHasMoved(err) {
-		return nil, nil
-	}
 	if !ok || err != nil {
 		return nil, err
 	}

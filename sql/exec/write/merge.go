@@ -100,7 +100,7 @@ type mergeRow struct {
 // mergeBatch locks the target rows of the input rows from..to-1 and applies the actions.
 func (o *mergeOp) mergeBatch(from, to int) error {
 	rows := make([]mergeRow, to-from)
-	var locked [2][]*mergeRow // the rows that keep their keys, and those that may lose them
+	var locked [2][]*mergeRow // the rows to update, and those to delete
 	for i := range rows {
 		c, err := o.changeAt(from+i, o.n.Row)
 		if err != nil {
@@ -119,13 +119,15 @@ func (o *mergeOp) mergeBatch(from, to int) error {
 		}
 		rows[i].key = bytes.Clone(c.key)
 		strong := 0
-		if changesKey(a) {
+		if deletes(a) {
 			strong = 1
 		}
 		locked[strong] = append(locked[strong], &rows[i])
 	}
 	for strong, list := range locked {
-		if err := o.lock(list, lockFor(strong == 1)); err != nil {
+		lock := lockFor(strong == 1)
+		lock.Since = o.snapshot
+		if err := o.lock(list, lock); err != nil {
 			return err
 		}
 	}
@@ -169,19 +171,15 @@ func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
 		ks[i] = m.key
 	}
 	room := o.r.KeyPageBytes()
-	var changed ChangedKeys
-	err := o.r.AtSnapshot().GetMany(o.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
+	return o.r.AtSnapshot().GetMoved(o.r.Ctx, ks, lock, o.r.FollowRow, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
-		if ts > o.snapshot {
-			changed.Add(m.key)
-		}
-		m.same = ts == 0 // the transaction's own version
+		m.key, m.same = ks[i], ts == 0 // the transaction's own version
 		if m.same || value == nil {
 			return nil
 		}
 		in := o.input.Row(nil, m.at)
 		newer, err := o.refreshXmin(in, value, ts)
-		m.same = !newer && bytes.Equal(value, in[o.n.Row.Value].Bytes())
+		m.same = !newer && bytes.Equal(value, in[o.n.Row.Value].Bytes()) && bytes.Equal(m.key, in[o.n.Row.Key].Bytes())
 		if m.same || err != nil {
 			return err
 		}
@@ -191,10 +189,6 @@ func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	return changed.Check(o.r, o.snapshot)
 }
 
 func errMergedTwice() error {
@@ -202,10 +196,8 @@ func errMergedTwice() error {
 		WithHint("Ensure that not more than one source row matches any one target row.")
 }
 
-// changesKey reports whether an action may remove a key that foreign keys reference.
-func changesKey(a *plan.PMergeAction) bool {
-	return a.KeyChanged || a.Event == catalog.TriggerDelete
-}
+// deletes reports whether an action needs a lock FOR UPDATE. An update gets it from the pipeline, if it changes a key.
+func deletes(a *plan.PMergeAction) bool { return a.Event == catalog.TriggerDelete }
 
 // match returns the kind of an input row.
 func (o *mergeOp) match(in types.Row) plan.Match {
@@ -240,7 +232,7 @@ func (o *mergeOp) choose(match plan.Match, in types.Row) (*plan.PMergeAction, er
 // lookAgain chooses the action again if the row changed between the read and the lock.
 func (o *mergeOp) lookAgain(c *change, m *mergeRow) error {
 	if m.unread {
-		if err := o.lock([]*mergeRow{m}, lockFor(changesKey(m.action))); err != nil {
+		if err := o.lock([]*mergeRow{m}, lockFor(deletes(m.action))); err != nil {
 			return err
 		}
 	}
@@ -251,6 +243,7 @@ func (o *mergeOp) lookAgain(c *change, m *mergeRow) error {
 	m.value = nil // free the memory
 	visible := value != nil
 	if visible {
+		c.key, c.input[o.n.Row.Key] = m.key, types.NewBytes(m.key) // the row may have moved
 		err := o.refresh(c, value, m.version)
 		if err != nil {
 			return err
@@ -259,8 +252,8 @@ func (o *mergeOp) lookAgain(c *change, m *mergeRow) error {
 			return err
 		}
 	}
-	had := changesKey(m.action)
-	if err := o.chooseAgain(m, visible, c.input); err != nil || m.action == nil || had || !changesKey(m.action) {
+	had := deletes(m.action)
+	if err := o.chooseAgain(m, visible, c.input); err != nil || m.action == nil || had || !deletes(m.action) {
 		return err
 	}
 	return o.r.lockForUpdate([][]byte{m.key}, ignoreValue)
@@ -301,7 +294,7 @@ func (o *mergeOp) do(a *plan.PMergeAction, c change) error {
 	}
 	n := o.n
 	if a.Event != catalog.TriggerInsert {
-		n, c.keysLocked = o.plans[c.from], changesKey(a)
+		n, c.keysLocked = o.plans[c.from], deletes(a)
 		using := n.DeleteUsing
 		if a.Event == catalog.TriggerUpdate {
 			using = n.UpdateUsing

@@ -169,14 +169,30 @@ func (r *State) Duplicate(ctx context.Context, entry, value []byte) error {
 	return run.InternalError("key %x exists, but the statement has not written its table", entry)
 }
 
-// Duplicate implements txn.Claimant. It returns the unique violation for an entry of a row that the statement has written.
-func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error) {
-	var x *catalog.Index
-	for index := range w.t.AllIndexes {
-		if w.t.IndexSpan(index).Contains(entry) {
-			x = index
+// Holder implements txn.Claimant. Bulk claims do not wait for holders.
+func (r *State) Holder(_, _ []byte) ([]byte, error) { return nil, nil }
+
+// Holder implements txn.Claimant.
+func (w *writer) Holder(entry, value []byte) ([]byte, error) {
+	if x := w.indexWith(entry); x != nil && x != &w.t.Primary {
+		return w.codec.RowKeyOfEntry(nil, x, entry, value)
+	}
+	return nil, nil
+}
+
+// indexWith returns the index that contains a key, or nil.
+func (w *writer) indexWith(key []byte) *catalog.Index {
+	for x := range w.t.AllIndexes {
+		if w.t.IndexSpan(x).Contains(key) {
+			return x
 		}
 	}
+	return nil
+}
+
+// Duplicate implements txn.Claimant. It returns the unique violation for an entry of a row that the statement has written.
+func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error) {
+	x := w.indexWith(entry)
 	if x == nil {
 		return run.InternalError("key %x exists, but is in no index of %q", entry, w.t.Name)
 	}

@@ -53,27 +53,35 @@ func (o *changeOp) init(n plan.PhysNode, in run.Operator, events catalog.Trigger
 	o.batches = !observed && (r.Batches || !o.anyTable(hasTriggers))
 	_, isList := source.(*plan.PValues)
 	o.rowByRow = observed && !isList && plan.PhysTraits(source).Any(r.Plan.Effects())
-	// The queries and stable functions of a statement must not see its writes, or those of its functions and triggers.
-	readsAfterCalls := callsFirst || calls && r.Plan.Subqueries > 0 || r.Load == nil && firesBeforeStatement(o.root.w.t, events)
-	if o.rowByRow || readsAfterCalls || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
+	// The queries and stable functions of a statement must not see its writes.
+	if o.rowByRow || slices.ContainsFunc(returning, expr.ReadsTables.In) || r.readsAfterWrites(o.root.set, o.root.views) {
 		r.Hide = true
 	}
 }
 
 // callsBeforeRows reports whether all volatile user-defined functions of n have returned before its first row exists, as in
-// INSERT ... SELECT * FROM f(). They cannot observe the order of the writes, because package routine computes a whole set at once.
-// The result says nothing about WITH queries.
+// INSERT ... SELECT * FROM f(). They cannot observe the order of the writes. In a select list, only a function in SQL computes its
+// rows on demand. The result says nothing about WITH queries.
 func callsBeforeRows(n plan.PhysNode) bool {
 	switch n := n.(type) {
 	case *plan.PFuncScan:
 		return true
 	case *plan.PProjectSet:
 		list, isList := n.Input.(*plan.PValues)
-		return isList && len(list.Rows) == 1
+		return isList && len(list.Rows) == 1 && !slices.ContainsFunc(n.Funcs, inSQL)
 	case *plan.PInsert, *plan.PProject, *plan.PFilter:
 		return !plan.OwnPhysTraits(n).Any(expr.MayWrite) && callsBeforeRows(n.Kids()[0])
 	}
 	return false
+}
+
+func inSQL(f plan.PFunc) bool {
+	call, ok := f.Call.(*expr.Call)
+	if !ok {
+		return false
+	}
+	routine, ok := call.Fn.Routine.(*catalog.Function)
+	return ok && routine.Language == catalog.LanguageSQL
 }
 
 // Open does nothing. The input can call functions when it opens, so it must wait for the triggers (changeOp.start).

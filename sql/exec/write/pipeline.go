@@ -145,6 +145,9 @@ func (p *pipeline) beforeInsert(c *change) (ok bool, err error) {
 // beforeUpdate fires the BEFORE triggers of an update. If the row then belongs to another partition, it also fires those of a delete
 // and an insert.
 func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
+	if err := c.lockForTriggers(); err != nil {
+		return false, err
+	}
 	if ok, err = p.beforeRow(c, catalog.TriggerUpdate); !ok {
 		return false, err
 	}
@@ -198,6 +201,9 @@ func (p *pipeline) writeAll(changes []change) error {
 		if k := ledger.firstTaken(c); k != nil {
 			if err = p.checkOld(c); err == nil { // its error comes before that of the key
 				err = p.postponeOrFail(c, k)
+			}
+			if err == errKeyFreed {
+				i, err = i-1, nil // the change may have further keys
 			}
 		} else if err = p.write(c); err == nil {
 			err = ledger.wrote(c)

@@ -1,6 +1,8 @@
 package write
 
 import (
+	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -32,7 +34,10 @@ type postponed struct {
 	observed bool
 }
 
-// postponeOrFail handles a change whose new key k belongs to another row.
+var errKeyFreed = errors.New("write: the unique key has become free")
+
+// postponeOrFail handles a change whose new key k belongs to another row. It returns errKeyFreed if another transaction has just
+// removed that row.
 func (p *pipeline) postponeOrFail(c *change, k *uniqueKey) (err error) {
 	q, pending := p.postponed, false
 	if q != nil && k.holder != nil && !c.vacated {
@@ -42,6 +47,11 @@ func (p *pipeline) postponeOrFail(c *change, k *uniqueKey) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if !pending && k.holder != nil {
+		if err := k.awaitHolder(c.to.w); err != nil || k.holder == nil {
+			return cmp.Or(err, errKeyFreed)
+		}
 	}
 	if !pending {
 		return c.to.w.duplicate(k.index, c.row)
@@ -142,8 +152,9 @@ func (p *pipeline) vacate(c *change) error {
 	if err := p.load(c, run.All); err != nil {
 		return err
 	}
-	c.vacated = true
-	return c.from.replace(c.old, c.stored, c.key, nil)
+	err := c.from.replace(c.old, c.stored, c.key, nil)
+	c.vacated, c.vacatedAt = true, p.r.Txn.Meta().Seq
+	return err
 }
 
 // cascadesFrom reports whether a foreign key with ON UPDATE CASCADE may reference an index of the table.

@@ -77,7 +77,7 @@ type State struct {
 	// schemes caches the partitioning schemes of the written tables.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// Hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
-	// own writes, so it reads at a statement snapshot (run.State.AtSnapshot). written then has the keys that it has written.
+	// own writes, so it takes a write mark (run.State.BeginSnapshot). written then has the keys that it has written.
 	Hide    bool
 	written map[string]bool
 	// first is the first part of the statement that has begun.
@@ -86,8 +86,8 @@ type State struct {
 	constraints constraintQueue
 	// prefetch has the keys that are locked in advance for a batch of upserts or of actions of foreign keys.
 	prefetch prefetch
-	// events holds the pending AFTER triggers.
-	events []TriggerEvent
+	// events holds the pending AFTER triggers, and toDefer those that wait for the end of the transaction.
+	events, toDefer []TriggerEvent
 	// rows holds the transition tables of the statement.
 	rows    map[tableEvent]*ChangedRows
 	writers map[writerKey]*writer
@@ -157,12 +157,8 @@ func (r *State) asOwner(t *catalog.Table, fn func() error) error {
 	return r.Host.AsOwner(r.Eval, t, fn)
 }
 
-// HideFromQueries keeps the following writes out of the statement snapshot until end is called.
-func (r *State) HideFromQueries() (end func()) {
-	show := r.HideWrites()
+// TrackRows makes HasRow work until end is called.
+func (r *State) TrackRows() (end func()) {
 	r.written = make(map[string]bool)
-	return func() {
-		show()
-		r.written = nil
-	}
+	return func() { r.written = nil }
 }

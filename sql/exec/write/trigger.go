@@ -306,8 +306,14 @@ func (r *State) deferTrigger(e TriggerEvent) error {
 		return errDeferredInRestricted()
 	}
 	e.turn = r.turn
-	r.Deferred.triggers = append(r.Deferred.triggers, e)
+	r.toDefer = append(r.toDefer, e)
 	return nil
+}
+
+// passDeferred hands the deferred events of the statement to the transaction. As in PostgreSQL, they come after those of the functions
+// that the statement has called so far.
+func (r *State) passDeferred() {
+	r.Deferred.triggers, r.toDefer = append(r.Deferred.triggers, r.toDefer...), nil
 }
 
 func errDeferredInRestricted() error {
@@ -346,13 +352,6 @@ func (r *State) changedRows(t *catalog.Table, event catalog.TriggerType) (rows *
 	}
 	(*all)[key] = rows
 	return rows, false
-}
-
-// firesBeforeStatement reports whether t has a BEFORE STATEMENT trigger for one of the events.
-func firesBeforeStatement(t *catalog.Table, events catalog.TriggerType) bool {
-	return slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool {
-		return g.Type&events != 0 && g.Type&(catalog.TriggerBefore|catalog.TriggerRow) == catalog.TriggerBefore
-	})
 }
 
 // aroundStatement runs the BEFORE STATEMENT triggers and returns the AFTER STATEMENT triggers. The latter run in the reverse order

@@ -2,10 +2,14 @@ package write
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 	"strings"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -83,6 +87,18 @@ func (c *change) needsKeyLock() bool {
 	return c.event() == catalog.TriggerUpdate && !c.keysLocked && (c.moves() || !identicalIn(c.to.w.keyOrds, c.old, c.row))
 }
 
+// lockForTriggers locks a row FOR UPDATE if it has BEFORE triggers and the statement sets one of its keys, as PostgreSQL does. The triggers
+// then see all references to the row, and no new ones can appear.
+func (c *change) lockForTriggers() error {
+	t := c.from.w.t
+	isKey := func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) }
+	if c.keysLocked || c.key == nil || !firesBeforeRows(t, catalog.TriggerUpdate) || !slices.ContainsFunc(c.from.set, isKey) {
+		return nil
+	}
+	c.keysLocked = true
+	return c.from.w.r.lockForUpdate([][]byte{c.key}, ignoreValue)
+}
+
 // lockForUpdate locks rows or absent keys FOR UPDATE, and passes the values to f.
 func (r *State) lockForUpdate(ks [][]byte, f func(i int, value []byte) error) error {
 	return r.getMany(ks, txn.ForUpdate, func(i int, value []byte, _ hlc.Timestamp) error { return f(i, value) })
@@ -90,7 +106,8 @@ func (r *State) lockForUpdate(ks [][]byte, f func(i int, value []byte) error) er
 
 func ignoreValue(int, []byte) error { return nil }
 
-// lockKeys locks the old rows whose keys change. It then locks the new keys, and finds their holders. Each step takes one round.
+// lockKeys locks the old rows whose keys change. It then locks the new keys that are absent, and finds the holders of the others.
+// Each step takes one round.
 func (r *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 	type wanted struct {
 		*uniqueKey
@@ -118,17 +135,45 @@ func (r *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 		ledger = make(keyLedger, len(ks))
 	}
 	list := all
-	return ledger, r.lockForUpdate(ks, func(i int, value []byte) (err error) {
-		switch k := list[i]; {
-		case value == nil:
-			k.holder = nil
-		case k.index == &k.w.t.Primary:
-			k.holder = k.key
-		default:
-			k.holder, err = k.w.codec.RowKeyOfEntry(nil, k.index, k.key, value)
-		}
+	return ledger, r.getMany(ks, reserveKey, func(i int, value []byte, _ hlc.Timestamp) error { return list[i].setHolder(list[i].w, value) })
+}
+
+// reserveKey is the lock for a new unique key. As in PostgreSQL, a key is taken even if its row is newer than the snapshot.
+var reserveKey = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true, AnyAge: true}
+
+// setHolder takes the stored value of the key, which is nil if the key is absent.
+func (k *uniqueKey) setHolder(w *writer, value []byte) (err error) {
+	switch {
+	case value == nil:
+		k.holder = nil
+	case k.index == &w.t.Primary:
+		k.holder = k.key
+	default:
+		k.holder, err = w.codec.RowKeyOfEntry(nil, k.index, k.key, value)
+	}
+	return err
+}
+
+// awaitHolder waits for the transaction that writes the row of an index entry, and reads the entry again. It may be free then, because
+// a writer locks only the row, and changes the entries when it commits.
+func (k *uniqueKey) awaitHolder(w *writer) error {
+	r, t := w.r, w.r.WithWrites()
+	if err := r.stopPrefetch(); err != nil {
 		return err
-	})
+	}
+	for awaited := k.key; k.holder != nil && !bytes.Equal(k.holder, awaited); {
+		awaited = k.holder
+		seq := t.Meta().Seq
+		_, _, err := t.AtNewest().Get(r.Ctx, awaited, lockIfAbsent)
+		if err := cmp.Or(err, t.UnlockSince(r.Ctx, seq)); err != nil {
+			return err
+		}
+		value, _, err := t.Get(r.Ctx, k.key, reserveKey)
+		if err := cmp.Or(err, k.setHolder(w, value)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // keyLedger has the keys that a batch has written since lockKeys: true for those that it has taken, and false for those that it has

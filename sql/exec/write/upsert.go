@@ -2,6 +2,7 @@ package write
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -188,7 +189,9 @@ func (to upsertTarget) rowLock() txn.Locking {
 // keyLock returns the lock for a new row's key in the unique index x. Each of these locks excludes other inserters of an absent key.
 func (to upsertTarget) keyLock(x *catalog.Index) txn.Locking {
 	switch {
-	case !to.clause.DoUpdate || !to.isArbiter(x):
+	case !to.isArbiter(x):
+		return reserveKey
+	case !to.clause.DoUpdate:
 		return lockIfAbsent
 	case x == &to.w.t.Primary:
 		return to.rowLock()
@@ -221,9 +224,13 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 		return errNotPrefetched
 	}
 	for _, k := range taken {
-		if _, ok, err := o.get(k.key, lockIfAbsent); err != nil {
+		value, _, err := o.get(k.key, reserveKey)
+		if err := cmp.Or(err, k.setHolder(to.w, value)); err != nil {
 			return err
-		} else if ok {
+		}
+		if err := k.awaitHolder(to.w); err != nil {
+			return err
+		} else if k.holder != nil {
 			return to.w.duplicate(k.index, row)
 		}
 	}

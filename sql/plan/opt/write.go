@@ -391,7 +391,6 @@ func (o *optimizer) planMerge(n *plan.Merge) *phys {
 	for _, a := range n.Actions {
 		p := plan.PMergeAction{At: len(node.Actions), Match: a.Match, Event: a.Event}
 		p.Cond, p.Set = o.lowerFolded(a.Cond, lay), o.lowerSet(a.Set, lay, len(in.cols()))
-		p.KeyChanged = a.Event == catalog.TriggerUpdate && changesKeys(&n.TargetWrite, a.Set)
 		node.Actions = append(node.Actions, p)
 	}
 	node.Old = lay.positions(n.Rel.Cols)

@@ -26,9 +26,16 @@ func Verify(ctx context.Context, e *change.Node, s *change.Session, t *catalog.T
 	return problems
 }
 
+// snapshotRows reads the snapshot of the transaction. A schema change reads the newest rows instead, because it has locked out writers.
+type snapshotRows struct{ change.RowHost }
+
+func (h snapshotRows) Txn() catalog.Txn { return h.RowHost.Txn().AtSnapshot() }
+
 // VerifyIndex is like Verify for one secondary index.
 func VerifyIndex(ctx context.Context, e *change.Node, s *change.Session, t *catalog.Table, ix *catalog.Index) error {
-	return s.Maintain(t.OwnerID(), func() error { return backfill.CompareIndex(ctx, e.NewTxn(ctx, s, s.Catalog()).Rows(), t, ix) })
+	return s.Maintain(t.OwnerID(), func() error {
+		return backfill.CompareIndex(ctx, snapshotRows{e.NewTxn(ctx, s, s.Catalog()).Rows()}, t, ix)
+	})
 }
 
 // VerifyRows is like Verify without the indexes.
@@ -37,7 +44,7 @@ func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catal
 		return nil // its partitions have the rows, and copies of its constraints and indexes
 	}
 	x := e.NewTxn(ctx, s, s.Catalog())
-	h := x.Rows()
+	h := snapshotRows{x.Rows()}
 	verify := func(fn func() error) {
 		if err := s.Maintain(t.OwnerID(), fn); err != nil {
 			problems = append(problems, err)

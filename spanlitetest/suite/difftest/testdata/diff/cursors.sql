@@ -125,7 +125,6 @@ fetch k;
 savepoint before_move;
 update rekeyed set id = 7 where current of k;
 insert into rekeyed values (1, 'new');
--- @differs PostgreSQL follows the row to its new key
 delete from rekeyed where current of k;
 rollback to before_move;
 update rekeyed set id = 8 where current of k;

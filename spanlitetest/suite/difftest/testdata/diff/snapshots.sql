@@ -1,0 +1,145 @@
+-- What the queries of one session see of each other's writes, and when they compute their rows.
+-- @separate the functions write
+
+create table seen (id int primary key);
+insert into seen values (1);
+create function plant(k int) returns int language plpgsql as $$ begin insert into seen values (k); return k; end $$;
+create function plant_stable(k int) returns int stable language sql as 'select plant(k)';
+create function size() returns bigint stable language plpgsql as $$ begin return (select count(*) from seen); end $$;
+create function size_now() returns bigint language sql as 'select count(*) from seen';
+create function noisy(k int) returns int language plpgsql as $$ begin raise notice 'row %', k; return k; end $$;
+
+-- A query and its stable functions do not see the writes of its functions. Its volatile functions do.
+begin;
+select size(), size_now() from generate_series(2, 4) g where plant(g) > 0;
+select plant(g), (select count(*) from seen where id <= g) from generate_series(5, 6) g;
+select plant_stable(g), size() from generate_series(7, 8) g;
+select plant(id + 10), (select count(*) from seen s where s.id > seen.id) from seen where id < 3 order by id for update;
+do $$ begin raise notice '%', array[size(), plant(20), size(), size_now()]; end $$;
+rollback;
+
+-- A cursor keeps its snapshot, and computes a row only when it is fetched.
+begin;
+insert into seen values (2), (3);
+declare c cursor for select noisy(id), plant(id + 100), size(), size_now() from seen order by id;
+insert into seen values (4);
+fetch c;
+delete from seen where id = 2;
+savepoint s;
+insert into seen values (5);
+fetch c;
+rollback to s;
+fetch all c;
+select * from seen order by id;
+rollback;
+
+-- Its error comes with its row, and not with another statement.
+begin;
+declare c cursor for select plant(2 - g) from generate_series(0, 1) g;
+insert into seen values (9);
+fetch c;
+select count(*) from seen;
+fetch c;
+rollback;
+
+-- Its stable functions do not use an index that is newer than the snapshot.
+create table wide as select g as id, g as v from generate_series(1, 2000) g;
+analyze wide;
+create function find(k int) returns int stable language sql as 'select id from wide where v = k';
+begin;
+declare c cursor for select find(g) from generate_series(1, 3) g;
+fetch c;
+create index on wide (v);
+update wide set v = -v where id = 3;
+fetch all c;
+select find(3), find(-3);
+rollback;
+
+-- It does not see a bulk load or a large write either.
+begin;
+create table loaded (id int);
+declare c cursor for select count(*) from loaded;
+declare d cursor for select id from wide where id < 4 order by id for update;
+insert into loaded select generate_series(1, 40000);
+update wide set v = 0 where id = 2;
+insert into loaded select generate_series(1, 40000);
+fetch c;
+fetch all d;
+rollback;
+
+-- A cursor outlives the function that has opened it.
+create function open_stable(c refcursor) returns refcursor stable language plpgsql as $$ begin open c for select noisy(id) from seen; return c; end $$;
+create function open_insert(c refcursor) returns refcursor language plpgsql as $$ begin
+  open c for insert into seen select max(id) + 1 from seen returning id;
+  return c;
+end $$;
+begin;
+select plant(2), open_stable('c'), open_insert('d');
+insert into seen values (3);
+fetch all c;
+fetch all d;
+rollback;
+
+-- A loop computes ten rows and then fifty at a time, or one at a time where it could commit.
+create procedure loop_until(n int) language plpgsql as $$ declare r record; begin
+  for r in select plant(g) as id, size() from generate_series(2, 200) g loop
+    exit when r.id = n;
+  end loop;
+  raise notice '% %', r, size_now();
+  delete from seen where id > 1;
+end $$;
+call loop_until(3);
+begin;
+call loop_until(3);
+call loop_until(12);
+rollback;
+do $$ declare r record; begin for r in select 1 / (100 - g) from generate_series(1, 200) g loop exit; end loop; end $$;
+do $$ declare r record; n int = 0; begin
+  for r in select id from wide loop
+    insert into wide values (-r.id, 0);
+    n = n + 1;
+  end loop;
+  raise notice '%', n;
+end $$;
+
+-- A set function in SQL computes its rows on demand in a select list, and all at once in FROM.
+create function planted() returns setof int language sql as 'select plant(g) from generate_series(2, 4) g';
+create function sizes() returns setof bigint language sql as 'select size_now() + 10 * g from generate_series(1, 3) g';
+create function ids() returns setof int language sql as 'select noisy(id) from wide where id between 1 and 3 order by id';
+begin;
+select planted() limit 1;
+select size();
+rollback;
+begin;
+select * from planted() limit 1;
+select size();
+rollback;
+begin;
+insert into seen select sizes() returning id;
+declare c cursor for select ids();
+fetch c;
+delete from wide where id = 2;
+fetch c;
+truncate wide;
+rollback;
+
+-- A stable trigger does not see the writes of its statement.
+create function report() returns trigger stable language plpgsql as $$ begin raise notice '%', (select count(*) from seen); return new; end $$;
+create trigger before before insert on seen for each row execute function report();
+create trigger after after insert on seen for each row execute function report();
+insert into seen values (2), (3);
+
+-- A deferred trigger comes after those of the functions that its statement has called.
+create table early (id int);
+create table late (id int);
+create function announce() returns trigger language plpgsql as $$ begin raise notice '%', tg_table_name; return null; end $$;
+create constraint trigger announce after insert on early initially deferred for each row execute function announce();
+create constraint trigger announce after insert on late initially deferred for each row execute function announce();
+create function add_early() returns int language sql as 'insert into early values (1) returning id';
+insert into late values (1) returning add_early();
+
+-- A FETCH that fails keeps its notices.
+begin;
+declare c cursor for select 1 / noisy(2 - g) from generate_series(1, 2) g;
+fetch all c;
+rollback;

@@ -1,0 +1,101 @@
+package run
+
+import (
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// A query must not see the writes that its transaction makes while the query runs. Take SELECT copy_row(id) FROM t, whose function
+// inserts into t. If the scan saw these rows, it would never end.
+//
+// So the snapshot of an execution has two parts, like one of PostgreSQL. Its timestamp selects the versions of other transactions, and
+// is the active one of the transaction (txn/calls.go). Its write mark selects the own writes, like a command ID.
+//
+//	code                                   timestamp at READ COMMITTED    write mark
+//	statement of the client                new                            new
+//	query of a volatile function           new                            new
+//	query of a stable function             its caller's                   its caller's
+//	check or action of a foreign key       newest                         none
+//
+// A mark makes the transaction keep the writes that later ones replace. So an execution takes one only if a later write is possible.
+
+// AtSnapshot returns the transaction at the snapshot of the execution.
+func (r *State) AtSnapshot() Txn {
+	t := r.WithWrites()
+	t.At.Writes, t.At.Unrecorded = r.mark, r.Unrecorded
+	if r.Cache != nil {
+		t.From = r.Cache
+	}
+	return t
+}
+
+// WithWrites is like AtSnapshot, but its reads see all writes. The checks of keys and constraints must use it.
+func (r *State) WithWrites() Txn { return r.Txn }
+
+// BeginSnapshot chooses the write mark, before the first read. rereads says that the execution itself reads after it has written.
+func (r *State) BeginSnapshot(rereads bool) {
+	switch p := r.Plan; {
+	case r.mark != nil:
+	case r.Stable && r.innermostMark != nil:
+		r.mark = r.innermostMark.Share()
+	case rereads, (len(p.Relations) > 0 || p.Traits.Any(expr.ReadsSnapshot)) && p.RunsUserCode(): // a stable function can call a volatile one
+		r.mark = r.Txn.Mark()
+	}
+}
+
+// HideLaterWrites takes a write mark, unless the execution has one.
+func (r *State) HideLaterWrites() { r.BeginSnapshot(true) }
+
+// CloseMark releases the write mark after the last read.
+func (r *State) CloseMark() {
+	if r.mark != nil {
+		r.mark.Close()
+		r.mark = nil
+	}
+}
+
+// ChangedSinceMark reports whether the transaction has a newer version of a row than the one that the execution reads.
+func (r *State) ChangedSinceMark(key []byte) (bool, error) {
+	if r.mark == nil {
+		return false, nil
+	}
+	return r.mark.Changed(r.Ctx, key)
+}
+
+// FollowRow is called with the new key of a row that another transaction has moved while the execution was about to lock it. It returns
+// true, for txn.View.GetMoved. The statement may now write this key, which can lie ahead of its scan.
+func (r *State) FollowRow([]byte) bool {
+	r.HideLaterWrites()
+	return true
+}
+
+// Call is a running call of a function or trigger.
+type Call struct {
+	env         *Env
+	outer, mark txn.Mark
+}
+
+// EnterCall sets the write mark for the queries of a function in t. The caller must call Leave on the result.
+//
+// A volatile function has none, because each of its queries takes its own. A stable function has that of the calling query. If an
+// expression of PL/pgSQL calls it, there is no such query, so it takes a new one.
+func (e *Env) EnterCall(t *txn.Txn, stable bool) Call {
+	c := Call{env: e, outer: e.innermostMark}
+	if !stable {
+		e.innermostMark = nil
+	} else if c.outer == nil {
+		c.mark = t.Mark()
+		e.innermostMark = c.mark
+	}
+	return c
+}
+
+// Leave ends the call.
+func (c Call) Leave() {
+	if c.env.innermostMark = c.outer; c.mark != nil {
+		c.mark.Close()
+	}
+}
+
+// InnermostMark returns the write mark that a stable function has at the moment. It may be nil.
+func (e *Env) InnermostMark() txn.Mark { return e.innermostMark }

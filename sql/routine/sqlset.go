@@ -1,0 +1,68 @@
+package routine
+
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// sqlSet is the call of a set function in SQL. As in PostgreSQL, its last query computes a row only when the caller takes it. For
+// example, SELECT claim_jobs() LIMIT 1 locks one job.
+type sqlSet struct {
+	runner *Runner
+	ec     *expr.EvalContext
+	call   *expr.Call
+	args   []types.Datum
+	// body is nil before the first call of Next. rows is the last query, or nil if there is none.
+	body *sqlBody
+	rows *source
+}
+
+var _ expr.LazySet = (*sqlSet)(nil)
+
+func (s *sqlSet) All() (*expr.RowSet, error) { return s.runner.computeSet(s.ec, s.call, s.args) }
+
+func (s *sqlSet) Next() (row types.Row, ok bool, err error) {
+	f := s.call.Fn.Routine.(*catalog.Function)
+	err = s.runner.inSQL(f, func() (err error) {
+		if s.body == nil {
+			err = s.start(f.Volatility == 'v')
+		}
+		if s.rows == nil || err != nil {
+			return err
+		}
+		s.runner.host.UpdateNested(s.rows.cursor.Eval())
+		if row, err = s.rows.next(); row == nil || err != nil {
+			return err
+		}
+		row, err = s.runner.resultRow(s.rows.cursor.Eval(), s.body, row)
+		return err
+	})
+	if row == nil || err != nil {
+		s.Close()
+		return nil, false, err
+	}
+	return types.Row{s.body.value(s.call.T, row)}, true, nil
+}
+
+// start runs the body up to the first row of its last query.
+func (s *sqlSet) start(volatile bool) (err error) {
+	r := s.runner
+	var last Plan
+	if s.body, last, err = r.runToLast(s.ec, s.call, s.args); last == nil || err != nil {
+		return err
+	}
+	s.rows, err = r.query(s.ec, volatile, last, run.CloneRow(s.args), func(rows *source) error { return rows.readAndSuspend(1, volatile) })
+	if err == nil {
+		r.suspended = append(r.suspended, s.rows)
+	}
+	return err
+}
+
+func (s *sqlSet) Close() {
+	if s.rows != nil {
+		s.runner.endSuspended(s.rows)
+		s.rows = nil
+	}
+}
