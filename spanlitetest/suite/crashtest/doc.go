@@ -17,6 +17,8 @@
 //   - The total of the accounts has not changed.
 //   - All nodes give the same answers.
 //
+// TestPatternsUnderKills has its own load and checks: the rules that applications enforce with triggers, functions and locks.
+//
 // TestExhaustion and TestConnectionFlood do not kill nodes. A client tries to exhaust a node, and others must not notice.
 //
 // # Running it

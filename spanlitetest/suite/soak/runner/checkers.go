@@ -19,6 +19,7 @@ const seededDir = suite + "sim"
 // do not delay the end.
 var checkers = []checker{
 	{"kills", suite + "crashtest", "TestRandomKills", 4},
+	{"patterns", suite + "crashtest", "TestPatternsUnderKills", 4},
 	{"copies", suite + "crashtest", "TestCopies", 2},
 	{"restarts", suite + "crashtest", "TestRestartWhenAllowed", 2},
 	{"subscriber", suite + "crashtest", "TestPostgresFollowsRandomChanges", 2},
@@ -42,6 +43,8 @@ var checkers = []checker{
 	{"queries", suite + "difftest", "TestRandom", 6},
 	{"plans", suite + "difftest", "TestPlans", 10},
 	{"writes", suite + "difftest", "TestWrites", 6},
+	{"schedules", suite + "difftest", "TestSchedules", 6},
+	{"schedules-cluster", suite + "difftest", "TestSchedulesOnCluster", 4},
 	{"catalog-lookups", suite + "difftest", "TestCatalogLookups", 1},
 	{"queries-garbled", suite + "difftest", "TestGarbage", 1},
 	{"queries-alike", suite + "difftest", "TestLookAlikes", 1},

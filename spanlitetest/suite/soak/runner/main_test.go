@@ -14,7 +14,8 @@ import (
 )
 
 // notSoaked has the tests with rounds that check the checkers.
-var notSoaked = []string{seededDir + " TestSameCourse", seededDir + " TestMutant", suite + "sim/interleave TestPostgres"}
+var notSoaked = []string{seededDir + " TestSameCourse", seededDir + " TestMutant", suite + "sim/interleave TestPostgres",
+	suite + "difftest TestSchedulesOnPostgres"}
 
 // TestCheckersAreComplete compares the table with the tests that call soak.Rounds.
 func TestCheckersAreComplete(t *testing.T) {
