@@ -185,7 +185,9 @@ type Op struct {
 	Until hlc.Timestamp
 	// Seq is the transaction's sequence number of a write or lock. Savepoints need it for intents and locks that are already in
 	// the range.
-	Seq        uint32
+	Seq uint32
+	// UnlockFrom is the first sequence number whose locks an OpUnlock releases. For a write, it is the first one whose earlier values
+	// the intent need not keep.
 	UnlockFrom uint32
 
 	// Rows receives the result of a scan. The caller provides it and may reuse it. Send appends to it.
@@ -223,6 +225,7 @@ type Reply struct {
 	Found    bool
 	Withheld uint32 // result of OpGet
 	Result   int64
+	// PushedTS is the timestamp to which a push has moved a transaction. For a locking OpGet, it is the end of the row (txn/moved.go).
 	PushedTS hlc.Timestamp
 	Rest     []keys.Span
 	// Resume is nil if an OpScan is complete. Otherwise, it is the Key of the scan that reads the remaining rows,

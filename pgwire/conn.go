@@ -293,7 +293,7 @@ func (c *conn) run() error {
 		case 'C':
 			err = c.close(s, body)
 		case 'H':
-			s.Flush()
+			s.BeforePause()
 			err = c.wr.flush()
 		case 'd', 'c', 'f':
 			// These messages belong to a COPY that has failed.

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"errors"
 	"math"
 	"slices"
 	"time"
@@ -57,10 +58,10 @@ type cursor struct {
 	opener session.Frame
 	// snapshot is the read timestamp with which the cursor was opened.
 	snapshot hlc.Timestamp
-	// lastWrite is the number of the transaction's last write before that.
-	lastWrite uint32
-	// opened is the time at which the cursor was opened, and moved is that of its last fetch.
-	opened, moved cursorTime
+	// mark is the last write of the transaction before that. It is nil without tables.
+	mark txn.Mark
+	// opened is the time at which the cursor was opened, and fetched is that of its last fetch.
+	opened, fetched cursorTime
 }
 
 // cursorTime orders the events of a session's cursors, so that a statement that starts over can undo its own.
@@ -73,7 +74,7 @@ func (ps *portals) tick() cursorTime {
 
 // movedSince reports whether a cursor that was already open at t has moved since then.
 func (ps *portals) movedSince(t cursorTime) (moved bool) {
-	ps.each(func(p *portal) { moved = moved || p.cursor != nil && p.cursor.opened <= t && p.cursor.moved > t })
+	ps.each(func(p *portal) { moved = moved || p.cursor != nil && p.cursor.opened <= t && p.cursor.fetched > t })
 	return moved
 }
 
@@ -90,13 +91,21 @@ func (ps *portals) closeSince(t cursorTime) {
 func (ps *portals) newCursor(run *exec.Cursor, mem *memory.Account) *cursor {
 	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), opener: ps.state.Frame, portals: ps}
 	c.opened = ps.tick()
-	if t := ps.state.Txn.KV; t != nil {
-		c.snapshot, c.lastWrite = t.ReadTimestamp(), t.Meta().Seq
-	}
 	return c
 }
 
+// allowCurrentOf prepares a new cursor for WHERE CURRENT OF. locks says that its query locks rows.
+func (c *cursor) allowCurrentOf(p *plan.Physical, locks bool) {
+	if c.tables, c.locks = p.CurrentRows, locks; len(c.tables) > 0 {
+		t := c.portals.state.Txn.KV
+		c.snapshot, c.mark = t.ReadTimestamp(), t.Mark()
+	}
+}
+
 func (c *cursor) close() {
+	if c.mark != nil {
+		c.mark.Close()
+	}
 	c.rows.Close()
 	c.mem.Close()
 }
@@ -146,7 +155,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 	if st.Scroll != nil {
 		cur.noScroll = !*st.Scroll
 	}
-	cur.tables, cur.locks = c.Plan.CurrentRows, len(st.Query.Locking) > 0
+	cur.allowCurrentOf(c.Plan, len(st.Query.Locking) > 0)
 	ps.named[st.Name] = &portal{name: st.Name, open: true, text: p.text, columns: c.Columns, cursor: cur, savepoints: len(ps.state.Txn.Savepoints)}
 	return nil
 }
@@ -214,7 +223,11 @@ func (c *cursor) findRow(key keys.Key) (keys.Key, error) {
 	if n := len(s.Active); n > 0 && !c.locks && s.Txn.SnapshotMoves() && changesRowsOf(s.Active[n-1], run.TableOf(key)) {
 		lock = txn.Locking{Strength: kv.LockNoKeyUpdate, Since: c.snapshot}
 	}
-	return s.Txn.KV.FindRow(s.Ctx, key, c.lastWrite, lock)
+	key, err := s.Txn.KV.FindRow(s.Ctx, key, c.mark, lock)
+	if errors.Is(err, txn.ErrRowUntraceable) {
+		return nil, sqlstate.Unsupported("WHERE CURRENT OF a changed row after large deletions from its table").WithHint("Name the row by its key.")
+	}
+	return key, err
 }
 
 // changesRowsOf reports whether p is an UPDATE or DELETE of a table.
@@ -281,7 +294,7 @@ func (c *cursor) enter() (leave func()) {
 	if c.run != nil {
 		c.portals.state.UpdateNested(c.run.Eval())
 	}
-	c.active, c.moved = true, c.portals.tick()
+	c.active, c.fetched = true, c.portals.tick()
 	return func() { c.active = false }
 }
 

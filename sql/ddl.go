@@ -91,6 +91,11 @@ func errPendingEvents(verb, table string) error {
 
 // execute runs a DDL statement. text is its source, for the audit log.
 func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (session.Tag, error) {
+	defer func() {
+		if t := &d.state.Txn; t.KV != nil {
+			t.LastDefinition = t.KV.Meta().Seq
+		}
+	}()
 	tag := session.Tag{Name: st.Tag()}
 	used := d.portals.tablesInUse(d.routines.Suspended())
 	if err := d.checkIdle(st, used); err != nil {

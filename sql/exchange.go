@@ -120,7 +120,7 @@ func (s *Session) runAnywhere(p *portal, text string, sink exec.Sink) (int64, er
 
 // sendReceived sends the rows of a statement that another node has finished.
 func (s *Session) sendReceived(sink exec.Sink, batches []*types.Batch) error {
-	s.state.Txn.Reading = false
+	s.state.Txn.Reading = false // no read follows, so BeforeOutput need not settle the snapshot
 	for _, b := range batches {
 		if err := sink.Rows(b); err != nil {
 			return err

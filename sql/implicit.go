@@ -105,7 +105,7 @@ func (s *Session) Sync() (status byte, err error) {
 	s.retrier.pipeline.reset()
 	switch s.state.Txn.Block {
 	case session.BlockOpen:
-		s.Flush()
+		s.BeforePause()
 		return TxnOpen, err
 	case session.BlockFailed:
 		return TxnFailed, err
@@ -115,11 +115,12 @@ func (s *Session) Sync() (status byte, err error) {
 	return TxnIdle, err
 }
 
-// Flush handles the Flush message, after which the client may pause. The queries that it has bound must not see later commits.
-func (s *Session) Flush() {
+// BeforePause starts the bound queries, because the client may pause after Flush or Sync. They must not see the commits of that pause.
+func (s *Session) BeforePause() {
 	var first *portal
 	s.portals.each(func(p *portal) {
-		if p.awaitsSnapshot() {
+		// Outside of a transaction, the next Bind may replace the unnamed portal by a statement that must run alone, such as VACUUM.
+		if p.awaitsSnapshot() && (p.name != "" || s.state.Txn.Block != session.BlockNone) {
 			first = p
 		}
 	})

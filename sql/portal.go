@@ -561,7 +561,7 @@ func (ps *portals) enter(p *portal, late bool) error {
 	return err
 }
 
-// startBound gives their snapshots to the queries that are bound but not executed, except for running. They compute no row yet.
+// startBound starts each bound query that has not been executed, except that of running. The query takes its snapshot, but computes no row.
 //
 // PostgreSQL takes the snapshot at Bind. Almost always, Execute follows at once, and can then use the fast paths and start over. So a
 // query starts here only if something else comes in between: another statement, or a pause of the client.

@@ -22,8 +22,9 @@ import (
 // for locks in these situations, so the client would not see an error there either. There are three units of repetition:
 //
 //   - A statement starts over with a later snapshot, at READ COMMITTED. This is necessary if it has read a value that may have been
-//     written before it began (txn.NeedsNewSnapshot). The same applies to each query of a volatile function. A statement also
-//     starts over if a partition has changed before it gets its first row (write.ErrPartitionChanged).
+//     written before it began (txn.NeedsNewSnapshot), or if the row of WHERE CURRENT OF has got a key that its snapshot lacks.
+//     The same applies to each query of a volatile function. A statement also starts over if a partition has changed before it
+//     gets its first row (write.ErrPartitionChanged).
 //   - The first statement of a transaction is repeated in a restarted transaction.
 //   - A whole transaction is repeated if all its statements are in one message, or in one pipeline (pipeline.go).
 //

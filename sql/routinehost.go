@@ -53,7 +53,7 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	}
 	in.MayEndTransaction = in.MayEndTransaction && f.Procedure && plpgsql && !f.SecurityDefiner && len(f.Settings) == 0
 	in.Stable = f.Volatility != 'v'
-	defer h.s.executor.EnterCall(in.Stable).Leave()
+	defer h.s.executor.MarkForCall(in.Stable).Leave()
 	outer := s.Txn.KV.EnterCall()
 	defer func() { s.Txn.KV.LeaveCall(outer) }() // a procedure may end the transaction
 	// PostgreSQL inlines such a function into the query of CREATE TABLE AS, so its names do not find the new table either.
@@ -149,7 +149,7 @@ func (h routineTransaction) EnterBlock() (leave func()) {
 }
 
 func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
-	h.state.Txn.KV.FixSnapshot()
+	h.state.Txn.KV.FixSnapshot() // above READ COMMITTED, the snapshot of a calling query must last
 	if !h.state.Txn.SnapshotMoves() {
 		h.state.Txn.KV.StepStatement() // the first query of a DO block takes the snapshot of the transaction
 		return run()
@@ -183,13 +183,13 @@ func (h routineTransaction) End(commit, chain bool) error {
 		}
 	}
 	s := h.state
-	s.EndedInside = true
 	h.retrier.pipeline.reset()
 	if !commit {
 		h.abort()
 	} else if err := h.commit(); err != nil {
-		return err
+		return err // if this was the first transaction, the session may repeat the whole call
 	}
+	s.EndedInside = true
 	if chain {
 		s.Txn.Start(s.Eval.Clock)
 	} else {
@@ -208,7 +208,7 @@ func (h routineCursors) CursorExists(name string) bool { return h.named[name] !=
 
 func (h routineCursors) OpenCursor(n *routine.NewCursor) routine.Cursor {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)
-	cur.tables, cur.locks = c.Plan.CurrentRows, n.Locks
+	cur.allowCurrentOf(c.Plan, n.Locks)
 	cur.noScroll, cur.looped = n.NoScroll, n.Loop
 	p := &portal{name: n.Name, open: true, text: n.Text, columns: c.Columns, cursor: cur, savepoints: len(h.state.Txn.Savepoints)}
 	h.named[n.Name] = p

@@ -102,7 +102,7 @@ func (s *Session) VerifyRelation(id catalog.ID, accept func(catalog.Relation, *c
 		return nil, err
 	}
 	defer kvTxn.LeaveCall(kvTxn.EnterCall())
-	kvTxn.FixSnapshot()
+	kvTxn.FixSnapshot() // so that only READ COMMITTED takes a new one
 	kvTxn.StepStatement()
 	if err := kvTxn.Settle(ctx, txn.ForTimestamp); err != nil {
 		return nil, err

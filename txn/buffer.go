@@ -339,8 +339,9 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 		size += entryOverhead + int64(len(w.key)+len(w.value))
 		op := &ops[i]
 		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent, op.Blind = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent, w.blind
-		if op.Replaces = w.replacedSeq != 0; w.value == nil {
-			op.Kind, op.Replaces = kv.OpDelete, false
+		op.Replaces = w.replacedSeq != 0 && w.value != nil
+		if w.value == nil {
+			op.Kind = kv.OpDelete
 		}
 		i++
 	}

@@ -116,7 +116,7 @@ type existsError struct{ Key, Value []byte }
 
 func (e *existsError) Error() string { return fmt.Sprintf("key %q exists", e.Key) }
 
-func (*existsError) Holder(_, _ []byte) ([]byte, error) { return nil, nil }
+func (*existsError) RowKeyOf(_, _ []byte) ([]byte, error) { return nil, nil }
 
 func (*existsError) Duplicate(_ context.Context, key, value []byte) error {
 	return &existsError{key, value}

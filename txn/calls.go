@@ -67,7 +67,7 @@ func (t *Txn) LeaveCall(outer Depth) {
 func (t *Txn) Resume(s Snapshot) Depth {
 	outer := t.EnterCall()
 	if own := s.own; own != nil {
-		t.beginSnapshot(own.ts)
+		t.beginTimestamp(own.ts)
 		t.meta.UncertaintyLimit, t.snapshot.binding, t.snapshot.stale = own.ts, fixed, own.stale
 	}
 	return outer
@@ -78,9 +78,9 @@ func (t *Txn) takesSnapshots() bool {
 	return t.meta.Isolation == kv.ReadCommitted && t.opts.AsOf.IsZero()
 }
 
-// beginSnapshot makes ts the active timestamp, without any reads.
-func (t *Txn) beginSnapshot(ts hlc.Timestamp) {
-	t.leaveCallerAlone()
+// beginTimestamp makes ts the active timestamp, without any reads.
+func (t *Txn) beginTimestamp(ts hlc.Timestamp) {
+	t.maybePushEntry()
 	t.setReadTS(ts)
 	t.snapshot.renew(taken)
 	if t.meta.Isolation != kv.Serializable {
@@ -89,8 +89,8 @@ func (t *Txn) beginSnapshot(ts hlc.Timestamp) {
 	}
 }
 
-// leaveCallerAlone precedes a change of the active timestamp. It adds an entry to the stack if the active one belongs to a caller.
-func (t *Txn) leaveCallerAlone() {
+// maybePushEntry precedes a change of the active timestamp. It adds an entry to the stack if the active one belongs to a caller.
+func (t *Txn) maybePushEntry() {
 	caller := t.snapshot
 	if caller.depth == t.depth || !t.takesSnapshots() {
 		return

@@ -1,6 +1,7 @@
 package txn_test
 
 import (
+	"bytes"
 	"strings"
 	"testing"
 
@@ -42,7 +43,7 @@ func TestCallsKeepSnapshots(t *testing.T) {
 		look()
 
 		require.NoError(t, x.Settle(t.Context(), txn.ForTimestamp))
-		cursor := x.Frozen(nil)
+		cursor := x.Frozen()
 		x.StepStatement()
 		look()
 		outer = x.Resume(cursor)
@@ -112,7 +113,7 @@ func TestLockKeepsRow(t *testing.T) {
 				}
 				ks, lock := [][]byte{key("a")}, txn.Locking{Strength: kv.LockUpdate, Since: x.ReadTimestamp()}
 				all := func([]byte) bool { return true }
-				require.NoError(t, x.At(txn.Snapshot{}).GetMoved(ctx, ks, lock, all, func(i int, value []byte, _ hlc.Timestamp) error {
+				require.NoError(t, x.At(txn.Snapshot{}).GetFollowing(ctx, ks, lock, all, func(i int, value []byte, _ hlc.Timestamp) error {
 					require.Equal(t, tc.want, string(ks[i][len(key("")):])+"="+string(value), "%s, %d, %v", tc.name, cfg.BufferBytesMax, bounds)
 					return nil
 				}))
@@ -137,4 +138,26 @@ func commitSteps(t *testing.T, c *cluster, steps string) {
 		}
 	}
 	require.NoError(t, x.Commit(ctx))
+}
+
+// TestFindRowAfterSpill checks that FindRow never returns the key of another row.
+func TestFindRowAfterSpill(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, txn.Config{BufferBytesMax: 1000})
+	const moved, updated, kept = "one index a", "one index b", "one index c"
+	c.put(moved, "old", updated, "old", kept, "old")
+	x := c.db.Begin(committed)
+	defer x.Close()
+	mark := x.Mark()
+	find := func(k string) error {
+		found, err := x.FindRow(ctx, key(k), mark, txn.Locking{})
+		require.True(t, err != nil || bytes.Equal(found, key(k)))
+		return err
+	}
+	require.NoError(t, write(ctx, x, updated, strings.Repeat("x", 2000)))
+	require.NoError(t, find(updated))
+	require.NoError(t, write(ctx, x, moved, ""))
+	require.NoError(t, write(ctx, x, moved, strings.Repeat("x", 2000)))
+	require.ErrorIs(t, find(moved), txn.ErrRowUntraceable)
+	require.NoError(t, find(kept))
 }

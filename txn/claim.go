@@ -21,7 +21,7 @@ import (
 // claim has the sequence number of its write, so a rollback to a savepoint releases both or neither.
 //
 // An existing key is a duplicate only if it outlasts its present writer. The writer of a row locks only the row, and removes its index
-// entries when it commits. So the check of an existing entry also waits for the writer of the entry's row (awaitHolder).
+// entries when it commits. So the check of an existing entry also waits for the writer of the entry's row (awaitRowWriter).
 //
 // A bulk claim needs neither a read nor a lock: the leaseholder checks the key when it writes the intent (bulk.go).
 
@@ -30,8 +30,9 @@ type Claimant interface {
 	// Duplicate returns the error for a key that exists. value is the transaction's value, or nil if it has deleted the key since.
 	// Duplicate may read the transaction.
 	Duplicate(ctx context.Context, key, value []byte) error
-	// Holder returns the key of the row that has an existing key with the given value. It returns nil if the key is that of a row.
-	Holder(key, value []byte) (rowKey []byte, err error)
+	// RowKeyOf returns the key of the row that has an existing key with the given value. It returns nil if the key is that
+	// of a row, or if the claim must not wait.
+	RowKeyOf(key, value []byte) (rowKey []byte, err error)
 }
 
 // claim is a write whose key has not been read yet.
@@ -126,12 +127,13 @@ func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
 	r, at := t.reading(Snapshot{}), -1
 	for i := 0; i < len(ops) && at < 0 && failed.failure == nil; i++ {
 		if ops[i].Found {
-			if failed.failure = r.awaitHolder(ctx, &ops[i], claims[i].by); ops[i].Found {
+			failed.failure = r.awaitRowWriter(ctx, &ops[i], claims[i].by)
+			if ops[i].Found {
 				at = i
 			}
 		}
 	}
-	r.anyAge = true
+	r.acceptNewer = true
 	if failed.failure = cmp.Or(r.noteKeys(ctx, ops, kv.WaitBlock), failed.failure); failed.failure == nil {
 		if at < 0 {
 			clear(claims)
@@ -146,8 +148,8 @@ func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
 	return failed.failure
 }
 
-// awaitHolder repeats the read of a claim that has found its key, after the writer of the key's row has ended.
-func (r *reading) awaitHolder(ctx context.Context, read *kv.Op, by Claimant) error {
+// awaitRowWriter repeats the read of a claim that has found its key, after the writer of the key's row has ended.
+func (r *reading) awaitRowWriter(ctx context.Context, read *kv.Op, by Claimant) error {
 	t := r.t
 	var awaited []byte
 	for {
@@ -159,7 +161,7 @@ func (r *reading) awaitHolder(ctx context.Context, read *kv.Op, by Claimant) err
 		if *read = b.Ops[0]; !read.Found {
 			return nil
 		}
-		row, err := by.Holder(read.Key, read.Value)
+		row, err := by.RowKeyOf(read.Key, read.Value)
 		if row == nil || bytes.Equal(row, awaited) || err != nil {
 			return err
 		}

@@ -25,7 +25,7 @@ type claimant struct{}
 
 func (claimant) Duplicate(_ context.Context, _, value []byte) error { return duplicate(value) }
 
-func (claimant) Holder(_, _ []byte) ([]byte, error) { return nil, nil }
+func (claimant) RowKeyOf(_, _ []byte) ([]byte, error) { return nil, nil }
 
 // claim claims each key, with its name as the value.
 func claim(t *testing.T, x *txn.Txn, ks string) {

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -30,7 +31,8 @@ import (
 // tombstone commits together with the move, readers do not see it, and garbage collection removes it like any other. If a row has
 // ended, the read looks for a marker with this timestamp, and then locks the new key in the same way.
 //
-// The other levels fail at any newer version, so they need none of this.
+// The other levels fail at any newer version, so their locks follow no row. WHERE CURRENT OF uses the transaction's own markers at all
+// levels (FindRow).
 
 // move is the content of a marker. Its key has this format, in which the ID keeps the markers of different transactions apart:
 //
@@ -63,7 +65,7 @@ func markersOf(row keys.Key) keys.Span {
 	return keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
 }
 
-// nextMove returns the first of the moves with a timestamp that has happened after the sequence number seq.
+// nextMove returns the first move that has the commit timestamp at, and has left its key after the sequence number seq.
 func nextMove(moves []move, at hlc.Timestamp, seq uint32) (move, bool) {
 	i := slices.IndexFunc(moves, func(m move) bool { return m.at == at && m.left > seq }) // the keys of markers are in this order
 	if i < 0 {
@@ -90,7 +92,7 @@ func (t *Txn) committedMoves(ctx context.Context, rows []keys.Key, from hlc.Time
 	return moves, nil
 }
 
-// followRows finds and locks the rows of reads that have ended because they have moved. It sets their results.
+// followRows finds and locks the rows that have moved away from the keys of reads. It sets their results.
 func (r *reading) followRows(ctx context.Context, reads []Read) error {
 	var ended []*Read
 	var rows []keys.Key
@@ -140,18 +142,23 @@ func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
 	return nil
 }
 
-// FindRow returns the present key of a row that had the given key at the sequence number seq. It returns nil if this transaction has
-// replaced the row since then, or has moved it to another partition. It has the limits of WroteSince.
+// ErrRowUntraceable means that FindRow cannot tell whether the transaction has moved or replaced a row, because these writes have spilled.
+var ErrRowUntraceable = errors.New("txn: the changes of the row have left the buffer")
+
+// FindRow returns the present key of a row that had the given key at a mark. It returns nil if this transaction has replaced the row
+// since then, or has moved it to another partition. It can fail with ErrRowUntraceable.
 //
 // With a lock, FindRow also follows the changes of other transactions since lock.Since. It fails with kv.RetryRowMoved if the row has got
 // a key that the active snapshot lacks.
-func (t *Txn) FindRow(ctx context.Context, key keys.Key, seq uint32, lock Locking) (keys.Key, error) {
+func (t *Txn) FindRow(ctx context.Context, key keys.Key, since Mark, lock Locking) (keys.Key, error) {
 	if lock.Strength != kv.LockNone {
 		read := []Read{{Key: key, Lock: lock, NoValue: true}}
-		if err := t.ReadKeys(ctx, Snapshot{}, read, KeyOptions{}); err != nil {
+		if err := t.ReadKeys(ctx, Snapshot{Writes: since}, read, KeyOptions{}); err != nil { // a later own write may belong to another row
 			return nil, err
 		}
 		switch k := &read[0]; {
+		case k.Moved != nil && !k.Moved.Found:
+			return nil, nil
 		case k.Moved != nil && k.Moved.TS > t.meta.ReadTS:
 			return nil, &kv.RetryError{Reason: kv.RetryRowMoved, RetryTS: k.Moved.TS, Conflict: kv.Conflict{Key: key}}
 		case k.Moved != nil:
@@ -160,7 +167,13 @@ func (t *Txn) FindRow(ctx context.Context, key keys.Key, seq uint32, lock Lockin
 			return nil, nil
 		}
 	}
-	buf := &t.buf
+	from := since.(*mark)
+	if from.withDeletions[string(indexPrefix(key))] {
+		if changed, err := from.changedInSpill(ctx, key); changed || err != nil {
+			return nil, cmp.Or(err, ErrRowUntraceable)
+		}
+	}
+	buf, seq := &t.buf, from.at.seq
 	if t.IsTemporary(key) {
 		buf = &t.temp.recent
 	}

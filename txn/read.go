@@ -19,20 +19,19 @@ type Reader interface {
 type Locking struct {
 	Strength kv.LockStrength
 	Wait     kv.WaitPolicy
-	// Present means that the read is for the rows of a table that exist in its snapshot. It neither locks other keys nor returns them,
-	// and ReadKeys does not wait for their locks. Since is for a caller that has already seen its rows, at this timestamp.
-	//
-	// At READ COMMITTED, a lock returns the newest version. Both make sure that this is a version of the same row (moved.go).
-	// SERIALIZABLE ignores both.
+	// Present restricts the read to the rows that exist in its snapshot. It does not lock or return other keys, and ReadKeys does not
+	// wait for their locks. It has no effect at SERIALIZABLE, or before REPEATABLE READ has fixed its snapshot.
 	Present bool
-	Since   hlc.Timestamp
+	// Since is the timestamp at which the caller has seen the rows. At READ COMMITTED, the read follows these rows, and ignores a later
+	// row with the same key (moved.go). Present implies the timestamp of the read. Other levels ignore Since.
+	Since hlc.Timestamp
 	// NoWrite means that the caller does not lock the rows in order to write them (kv.Op.NoWrite).
 	NoWrite bool
 	// IfAbsent means that ReadKeys does not lock a key that exists. It still waits for a transaction that writes the key, and returns the
 	// newest value. It excludes Present and WaitSkipLocked.
 	IfAbsent bool
-	// AnyAge adds to IfAbsent that a key may exist although the snapshot lacks it. REPEATABLE READ would otherwise fail.
-	AnyAge bool
+	// AcceptNewer lets IfAbsent report a key as existing that has changed since the snapshot. REPEATABLE READ would otherwise fail.
+	AcceptNewer bool
 	// Early means that ReadKeys of a single row does not wait for an update that is being replicated. With LockNoKeyUpdate, it returns
 	// the new value as a premise: the caller must reveal nothing about it before VerifyClaims or Commit has succeeded. Without a lock,
 	// it may return the old value, at READ COMMITTED.
@@ -50,8 +49,8 @@ type reading struct {
 	// only a rollback hides intents.
 	buf    *writeBuffer
 	hidden []kv.SeqRange
-	// anyAge is Locking.AnyAge.
-	anyAge bool
+	// acceptNewer is Locking.AcceptNewer.
+	acceptNewer bool
 }
 
 func (t *Txn) reading(at Snapshot) *reading {

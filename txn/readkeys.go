@@ -70,7 +70,8 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 		return err
 	}
 	r, before, lock := t.reading(at), t.meta.Seq, reads[0].Lock
-	switch r.anyAge = lock.AnyAge; {
+	r.acceptNewer = lock.AcceptNewer
+	switch {
 	case opt.Try:
 		err = r.keys(ctx, reads, opt, kv.WaitError)
 	case r.presentOnly(lock):
@@ -85,7 +86,8 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 	ended := false
 	for i := range reads {
 		k := &reads[i]
-		if ended = ended || k.ended != 0; k.sent && k.Locked && !k.Found && (r.presentOnly(k.Lock) || k.ended != 0) {
+		ended = ended || k.ended != 0
+		if k.sent && k.Locked && !k.Found && (r.presentOnly(k.Lock) || k.ended != 0) {
 			absent, k.Locked = append(absent, k.Key), false
 		}
 	}
@@ -170,10 +172,12 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 		if err := t.prepareLock(op, k.Lock); err != nil {
 			return nil, err
 		}
-		if op.RefreshFrom = k.Lock.Since; r.isolation() != kv.ReadCommitted {
-			op.RefreshFrom = 0
-		} else if r.presentOnly(k.Lock) {
+		switch {
+		case r.isolation() != kv.ReadCommitted:
+		case r.presentOnly(k.Lock):
 			op.RefreshFrom = r.timestamp()
+		default:
+			op.RefreshFrom = k.Lock.Since
 		}
 		k.sent, k.seq, n = true, op.Seq, n+1
 	}
@@ -266,7 +270,7 @@ func (r *reading) noteKeys(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy)
 			r.t.noteLock(op.Key, op.TS, op)
 		}
 		protected = protected && preventsWrites(op.Lock) && !leftUnlocked(op)
-		if op.TS > newest && !(r.anyAge && op.Found && r.isolation() == kv.RepeatableRead) {
+		if op.TS > newest && !(r.acceptNewer && op.Found && r.isolation() == kv.RepeatableRead) {
 			newest, newestKey = op.TS, op.Key
 		}
 	}
@@ -330,8 +334,9 @@ func (r *reading) lockPresent(ctx context.Context, reads []Read, opt KeyOptions)
 		wait = kv.WaitError
 	}
 	err := r.keys(ctx, reads, opt, wait)
-	if retry, ok := errors.AsType[*kv.RetryError](err); isLocked(err) || ok && retry.Reason == kv.RetryWriteTooOld {
-		return r.awaitPresent(ctx, reads, before, ok || len(reads) > 1)
+	retry, _ := errors.AsType[*kv.RetryError](err)
+	if tooOld := retry != nil && retry.Reason == kv.RetryWriteTooOld; tooOld || isLocked(err) {
+		return r.awaitPresent(ctx, reads, before, tooOld || len(reads) > 1)
 	} else if err != nil {
 		return err
 	}

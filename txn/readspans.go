@@ -24,9 +24,9 @@ type ScanOptions struct {
 	MaxRows  int64
 	MaxBytes int64
 	Lock     Locking
-	// Moved is asked about the new key of each row that a locking scan has followed there (moved.go). If it returns true, the row
+	// AcceptMoved is asked about the new key of each row that a locking scan has followed there (moved.go). If it returns true, the row
 	// keeps its place in the page, with the new key. It may be nil.
-	Moved func(key []byte) bool
+	AcceptMoved func(key []byte) bool
 	// Since skips rows that were committed at or before this timestamp.
 	Since hlc.Timestamp
 	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. SharedSnapshot must have accepted the span.
@@ -335,7 +335,7 @@ func (r *reading) lockRowsOfSnapshot(ctx context.Context, p *Page, op *kv.Op, ha
 	lock := p.Lock
 	lock.Present, lock.Since = false, r.timestamp()
 	p.Rows.Buf, p.Rows.Count = p.Rows.Buf[:len(before.Buf)], before.Count
-	err = view.GetMoved(ctx, ks, lock, p.Moved, func(i int, value []byte, ts hlc.Timestamp) error {
+	err = view.GetFollowing(ctx, ks, lock, p.AcceptMoved, func(i int, value []byte, ts hlc.Timestamp) error {
 		if value != nil {
 			p.Rows.Append(ks[i], value, ts)
 			delete(surplus, string(ks[i]))

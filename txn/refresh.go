@@ -107,7 +107,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 func (t *Txn) Advance(ctx context.Context) error {
 	now := t.db.cfg.Clock.Now()
 	if t.meta.Isolation == kv.ReadCommitted {
-		t.leaveCallerAlone()
+		t.maybePushEntry()
 		t.setReadTS(now)
 		return nil
 	}

@@ -39,7 +39,7 @@ func (t *Txn) StepStatement() bool {
 	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.binding == fixed {
 		return false
 	}
-	t.beginSnapshot(t.db.cfg.Clock.Now())
+	t.beginTimestamp(t.db.cfg.Clock.Now())
 	return true
 }
 
@@ -118,7 +118,8 @@ func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
 
 // settleActive ends the uncertainty of the active snapshot, and keeps later commits out of it if that is cheap.
 func (t *Txn) settleActive(ctx context.Context) error {
-	if t.snapshot.noLongerDue(); t.meta.UncertaintyLimit <= t.meta.ReadTS {
+	t.snapshot.noLongerDue()
+	if t.meta.UncertaintyLimit <= t.meta.ReadTS {
 		return nil
 	}
 	return t.awaitClocks(ctx, nearWaitMax)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Snapshot says what a read sees: the versions up to a timestamp, and the transaction's own writes up to a mark. The zero value
@@ -57,7 +58,7 @@ func (s Snapshot) Earlier(ts hlc.Timestamp) Snapshot {
 // Newest returns a snapshot of the values that are committed now. Its reads do not fix the transaction's snapshot, and its locks do
 // not fail because a row has changed since then. Foreign keys and the catalog need this, as in PostgreSQL.
 //
-// At SERIALIZABLE, Newest returns the transaction's own snapshot, because all reads must be valid at the commit.
+// At SERIALIZABLE, Newest returns the zero value, because all reads must be valid at the commit.
 func (t *Txn) Newest() Snapshot {
 	if t.meta.Isolation == kv.Serializable || !t.opts.AsOf.IsZero() || t.status != statusOpen {
 		return Snapshot{}
@@ -69,13 +70,12 @@ func (t *Txn) Newest() Snapshot {
 	return Snapshot{own: own}
 }
 
-// Frozen returns the active timestamp and a mark as a snapshot that later statements do not change. A cursor keeps such a
-// snapshot between its fetches. Above READ COMMITTED, all queries share the timestamp of the transaction, so only the mark matters.
+// Frozen returns the active timestamp as a snapshot that later queries do not change. Above READ COMMITTED, this is the zero value,
+// because all queries share the timestamp of the transaction.
 //
 // At READ COMMITTED, the reads of a frozen snapshot are never uncertain. So the caller must call Settle first, unless the query has
 // already read the same keys.
-func (t *Txn) Frozen(writes Mark) Snapshot {
-	s := Snapshot{Writes: writes}
+func (t *Txn) Frozen() (s Snapshot) {
 	if t.takesSnapshots() {
 		s.own = &ownTime{ts: t.meta.ReadTS, limit: t.meta.ReadTS, used: true, stale: t.snapshot.stale}
 	}
@@ -87,7 +87,9 @@ type Mark interface {
 	// Changed reports whether the transaction has written a key since the mark. The key must have had a value at the mark.
 	// Changed sends a request only if writes have spilled since then.
 	Changed(ctx context.Context, key []byte) (bool, error)
-	// Share adds an owner, who must call Close too. It returns the mark.
+	// Precedes reports whether the mark hides the write with a sequence number.
+	Precedes(seq uint32) bool
+	// Share adds an owner and returns the mark. Each owner must call Close.
 	Share() Mark
 	// Close releases the replaced writes that only the mark needs, once all owners have called it.
 	Close()
@@ -104,7 +106,27 @@ type mark struct {
 	past *writeBuffer
 	// spilled says that writes have left the buffer since the mark.
 	spilled bool
+	// withDeletions has the prefixes of the indexes in which these writes have deleted or replaced keys (FindRow).
+	withDeletions map[string]bool
 }
+
+// noteSpill tells the marks that the writes in b are about to leave it.
+func (t *Txn) noteSpill(b *writeBuffer) {
+	for _, m := range t.marks {
+		m.past, m.spilled = nil, true
+		if m.withDeletions == nil {
+			m.withDeletions = map[string]bool{}
+		}
+		b.ascend(keys.TableMin, keys.KeyMax, func(w bufferedWrite) bool {
+			if index := indexPrefix(w.key); (w.value == nil && w.seq > m.at.seq || w.replacedSeq > m.at.seq) && !m.withDeletions[string(index)] {
+				m.withDeletions[string(index)] = true
+			}
+			return true
+		})
+	}
+}
+
+func indexPrefix(key keys.Key) keys.Key { return key[:min(len(key), keys.IndexPrefixLen)] }
 
 // Mark returns the present position. It copies nothing.
 func (t *Txn) Mark() Mark {
@@ -132,6 +154,12 @@ func (m *mark) Changed(ctx context.Context, key []byte) (bool, error) {
 	if changed := t.WroteSince(key, m.at.seq); changed || !m.spilled {
 		return changed, nil
 	}
+	return m.changedInSpill(ctx, key)
+}
+
+// changedInSpill is like Changed for the writes that have left the buffer.
+func (m *mark) changedInSpill(ctx context.Context, key []byte) (bool, error) {
+	t := m.t
 	if t.IsTemporary(key) { // the tree has no sequence numbers, so a write of the same value goes unnoticed
 		was, _, err := t.reading(Snapshot{Writes: m}).temporaryTree().Get(key)
 		if err != nil {
@@ -152,6 +180,8 @@ func (m *mark) Changed(ctx context.Context, key []byte) (bool, error) {
 	err := t.reading(at).keys(ctx, read, KeyOptions{}, kv.WaitBlock)
 	return !read[0].Found, err
 }
+
+func (m *mark) Precedes(seq uint32) bool { return m.at.seq < seq }
 
 func (m *mark) Share() Mark {
 	m.owners++
@@ -180,5 +210,5 @@ func (t *Txn) endMarks() {
 // HasMarks reports whether a mark is open.
 func (t *Txn) HasMarks() bool { return len(t.marks) > 0 }
 
-// mayRollBack reports whether a savepoint could undo writes. Marks are savepoints too, but nobody rolls back to them.
+// mayRollBack reports whether a savepoint could undo writes. Marks are savepoints too, but the transaction never rolls back to one.
 func (t *Txn) mayRollBack() bool { return len(t.savepoints) > len(t.marks) }

@@ -48,15 +48,13 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 		return nil, nil
 	}
 	t.db.metrics.Spills.Add(1)
-	for _, m := range t.marks {
-		m.past, m.spilled = nil, true
-	}
+	t.noteSpill(&t.buf)
 	t.forgetWritten() // while the buffer still has the writes
 	t.scratch.spillOps = slices.Grow(t.scratch.spillOps[:0], n)[:n]
 	ops := t.scratch.spillOps
 	clear(ops)
 	t.buf.fill(ops)
-	for i := range ops {
+	for i := range ops { // an intent would otherwise grow with each spill of its key
 		ops[i].UnlockFrom = t.savepoints.last() + 1
 	}
 	t.locks.relyOn(ops)

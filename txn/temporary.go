@@ -128,10 +128,8 @@ func (t *Txn) writeTemporary(ctx context.Context, w Write) error {
 		t.writes++
 	}
 	if recent.size+recent.undoSize > recentBytesMax {
+		t.noteSpill(recent)
 		recent.reset()
-		for _, m := range t.marks {
-			m.spilled = true
-		}
 	}
 	if !w.Delete {
 		note.value = []byte{} // not a deletion

@@ -21,12 +21,12 @@ type View struct {
 // At returns the view of t at a snapshot.
 func (t *Txn) At(s Snapshot) View { return View{t, s} }
 
-// Get is View.Get at the transaction's own snapshot.
+// Get is View.Get at the active timestamp.
 func (t *Txn) Get(ctx context.Context, key []byte, lock Locking) (value []byte, ok bool, err error) {
 	return View{From: t}.Get(ctx, key, lock)
 }
 
-// Scan is View.Scan at the transaction's own snapshot.
+// Scan is View.Scan at the active timestamp.
 func (t *Txn) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
 	return View{From: t}.Scan(ctx, start, end, opt, dst)
 }
@@ -71,12 +71,12 @@ func (v View) Get(ctx context.Context, key []byte, lock Locking) (value []byte, 
 // GetMany holds at most two pages of values, because it fetches withheld values only when f needs them. It then repeats their locks. So it
 // treats a row that has changed since the first round like any other change. LockKeyShare and lost locks permit such changes.
 func (v View) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	return v.GetMoved(ctx, ks, lock, nil, f)
+	return v.GetFollowing(ctx, ks, lock, nil, f)
 }
 
-// GetMoved is like GetMany. If a row has moved to another key and wanted accepts this key, it stores the key in ks before it calls f.
+// GetFollowing is like GetMany. If a row has moved to another key and wanted accepts this key, it stores the key in ks before it calls f.
 // Otherwise the row counts as deleted. wanted may be nil.
-func (v View) GetMoved(
+func (v View) GetFollowing(
 	ctx context.Context, ks [][]byte, lock Locking, wanted func(key []byte) bool, f func(i int, value []byte, ts hlc.Timestamp) error,
 ) error {
 	list := readLists.get(len(ks))

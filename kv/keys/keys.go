@@ -17,7 +17,7 @@
 //	0x06 name                     system rows: node records,         } "global" keys,
 //	                              id allocators, settings, ...       } versioned by MVCC
 //	0x10 tableID(4) indexID(4) .. table data                         }
-//	0x10 tableID(4) 0(4) u8 ..    marks of moved rows and of extents  }
+//	0x10 tableID(4) 0(4) u8 ..    markers of moved rows, and extents  }
 //	0xff                          KeyMax, past every global key
 //
 // Global keys start at KeyMin (0x05). Range 1 always spans [KeyMin, SystemEnd). The range directory and the system rows never

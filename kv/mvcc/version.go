@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
-// The flags byte of a version.
+// The flags byte of a version. storage.Engine.EndBound relies on flagValue being the only 0.
 const (
 	flagValue     = 0
 	flagTombstone = 1

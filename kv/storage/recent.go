@@ -29,7 +29,8 @@ func (r *recentVersions) slot(key keys.Key) *recentSlot {
 
 func (r *recentVersions) add(key keys.Key, ts hlc.Timestamp, value []byte) {
 	s := r.slot(key)
-	if s.all.Raise(ts); len(value) > 0 && value[0] != 0 {
+	s.all.Raise(ts)
+	if len(value) > 0 && value[0] != 0 {
 		s.ends.Raise(ts)
 	}
 }
@@ -46,7 +47,8 @@ func (e *Engine) VersionBound(key keys.Key) hlc.Timestamp {
 	return max(e.recent.slot(key).all.Load(), e.recent.floor.Load())
 }
 
-// EndBound is like VersionBound, but covers only the versions whose head is not zero. Package mvcc uses these for the end of a row.
+// EndBound is like VersionBound, but covers only the versions whose first byte is not 0. In package mvcc, these are tombstones
+// and replacements.
 func (e *Engine) EndBound(key keys.Key) hlc.Timestamp {
 	if e.rows == nil {
 		return hlc.Max

@@ -172,7 +172,7 @@ func (l *Locks) AsFirstRead(t *Table) *Table {
 	if seen := l.asFirstRead[t]; seen != nil {
 		return seen
 	}
-	seen := t.withIndexesOf(first.Indexes, first.ReadableFrom())
+	seen := t.WithIndexesOf(first)
 	if l.asFirstRead == nil {
 		l.asFirstRead = map[*Table]*Table{}
 	}
@@ -180,11 +180,17 @@ func (l *Locks) AsFirstRead(t *Table) *Table {
 	return seen
 }
 
-// WithoutIndexes returns a copy of t whose secondary indexes are not readable.
-func (t *Table) WithoutIndexes() *Table { return t.withIndexesOf(nil, t.ReadableFrom()) }
-
-// withIndexesOf returns a copy of t that has no readable indexes except those that are readable in old.
-func (t *Table) withIndexesOf(old []Index, validFrom hlc.Timestamp) *Table {
+// WithIndexesOf returns t without the readable indexes that an earlier version lacks. earlier may be nil. If it has the same rows, a
+// snapshot that can read it can also read the result.
+func (t *Table) WithIndexesOf(earlier *Table) *Table {
+	if earlier == t {
+		return t
+	}
+	var old []Index
+	validFrom := t.ReadableFrom()
+	if earlier != nil && earlier.Primary.ID == t.Primary.ID {
+		old, validFrom = earlier.Indexes, earlier.ReadableFrom()
+	}
 	seen := new(*t)
 	seen.standFor(t, validFrom)
 	seen.Indexes = slices.Clone(t.Indexes)

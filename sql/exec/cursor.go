@@ -26,7 +26,7 @@ type Cursor struct {
 	// because other executions use that context in between.
 	params     []types.Datum
 	subqueries expr.SubqueryRunner
-	// frozen has the timestamp of a suspended execution, or is nil (suspend.go).
+	// frozen is nil unless the execution is suspended (suspend.go).
 	frozen *txn.Snapshot
 	r      execution
 	root   run.Operator
@@ -140,7 +140,7 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 		defer c.r.Txn.LeaveCall(c.resume())
 	}
 	if !c.opened && !c.r.Plan.Ruled {
-		c.r.BeginSnapshot(c.r.writes.Hide)
+		c.r.ChooseMark(c.r.writes.Hide)
 	}
 	if c.observer != nil {
 		start := time.Now()

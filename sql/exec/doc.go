@@ -22,6 +22,10 @@
 //
 // A new operator is a file with a type that implements run.Operator, and a case in execution.buildNode. limit.go is a short example.
 //
+// # Snapshots
+//
+// Each execution has a timestamp and a write mark (run/snapshot.go). A Cursor keeps both while other statements run (suspend.go).
+//
 // # Locks and effects
 //
 // SELECT ... FOR UPDATE locks the rows that it returns. Its operator (lockrows.go) stands above the sort and below the limit, and

@@ -155,7 +155,7 @@ var memMeta = kv.TxnMeta{Isolation: kv.ReadCommitted, ReadTS: 1}
 
 func (*memTxn) StepStatement() bool                                { return false }
 func (*memTxn) Settle(context.Context, txn.Purpose) error          { return nil }
-func (*memTxn) Frozen(writes txn.Mark) txn.Snapshot                { return txn.Snapshot{Writes: writes} }
+func (*memTxn) Frozen() txn.Snapshot                               { return txn.Snapshot{} }
 func (*memTxn) Resume(txn.Snapshot) txn.Depth                      { return 0 }
 func (*memTxn) LeaveCall(txn.Depth)                                {}
 func (*memTxn) VerifyKeys(context.Context) error                   { return nil }
@@ -226,6 +226,7 @@ func (m *memTxn) Mark() txn.Mark { return memMark{m.clone()} }
 type memMark struct{ past *memTxn }
 
 func (memMark) Changed(context.Context, []byte) (bool, error) { return false, nil }
+func (memMark) Precedes(uint32) bool                          { return false }
 func (m memMark) Share() txn.Mark                             { return m }
 func (memMark) Close()                                        {}
 

@@ -37,7 +37,7 @@ type lockRowsOp struct {
 	held  []heldRow    // rows of b that are locked and not returned yet
 	out   types.Batch
 	// snapshot is a timestamp at which b is valid. lastWrite is the sequence number of the transaction's last write when the input
-	// was opened.
+	// was opened. Only UPDATE and DELETE use it, which often have no write mark.
 	snapshot  hlc.Timestamp
 	lastWrite uint32
 	// moved has the present keys of the held rows that have moved, by their keys in b.
@@ -58,7 +58,9 @@ func newLockRows(r *execution, in run.Operator, n *plan.PLockRows) *lockRowsOp {
 
 func (l *lockRowsOp) Open() error {
 	l.b, l.rows, l.held = nil, nil, nil
-	if l.n.AsRead && l.wanted.All && !l.locks {
+	// A scan with SKIP LOCKED does not notice the rows that were deleted since the snapshot. REPEATABLE READ must fail at such a row.
+	missesRows := l.n.Targets[0].Wait == kv.WaitSkipLocked && l.r.Txn.Isolation() == kv.RepeatableRead
+	if l.n.AsRead && l.wanted.All && !l.locks && !missesRows {
 		in, err := l.r.build(lockAsRead(l.n.Input, &l.n.Targets[0].RowLock))
 		if err != nil {
 			return err
@@ -165,7 +167,7 @@ func (l *lockRowsOp) take() (*types.Batch, error) {
 }
 
 // lock locks the held rows of one table. It drops the rows that have been deleted or are skipped. As in PostgreSQL, it also drops
-// those that the transaction has changed since the snapshot, without locking them. UPDATE and DELETE get such a row as it was read,
+// those that the transaction has changed since the snapshot. UPDATE and DELETE get such a row as it was read,
 // and report the error.
 func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	v := l.b.Cols[t.KeyOrd]
@@ -175,7 +177,9 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		switch changed, err := l.changedByTransaction(v.Bytes[h.at]); {
 		case err != nil:
 			return err
-		case changed && (!l.n.ForChange || l.r.writes.ForeignWrites() == 0):
+		case changed && !l.n.ForChange:
+			h.gone = true // unless another transaction has moved the row away before this change
+		case changed && l.r.writes.ForeignWrites() == 0:
 			continue
 		case changed:
 			asRead = append(asRead, len(ks))
@@ -197,7 +201,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		}
 		ks = ks[:len(open)]
 	}
-	err := l.r.AtSnapshot().GetMoved(l.r.Ctx, ks, lock, l.r.FollowRow, func(i int, value []byte, ts hlc.Timestamp) error {
+	err := l.r.AtSnapshot().GetFollowing(l.r.Ctx, ks, lock, l.r.AcceptMovedRow, func(i int, value []byte, ts hlc.Timestamp) error {
 		if slices.Contains(asRead, i) {
 			return nil
 		}
@@ -205,17 +209,29 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		if open != nil {
 			h = &l.held[open[i]]
 		}
-		h.gone, h.changed = value == nil, h.changed || ts > l.snapshot
+		h.changed = h.changed || ts > l.snapshot
 		if was := v.Bytes[h.at]; !bytes.Equal(was, ks[i]) {
-			if l.moved == nil {
-				l.moved = make(map[string][]byte)
+			if err := l.follow(h, was, ks[i]); err != nil {
+				return err
 			}
-			l.moved[string(was)], h.changed = ks[i], true
 		}
+		h.gone = h.gone || value == nil || t.ByCtid && ts > l.snapshot
 		return nil
 	})
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool { return h.gone })
 	return err
+}
+
+// follow notes that another transaction has moved a held row to a new key. The row is gone if this transaction has changed it there.
+func (l *lockRowsOp) follow(h *heldRow, from, to []byte) error {
+	if l.moved == nil {
+		l.moved = make(map[string][]byte)
+	}
+	l.moved[string(from)], h.changed = to, true
+	return l.r.WithWrites().GetMany(l.r.Ctx, [][]byte{to}, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true}, func(_ int, _ []byte, ts hlc.Timestamp) error {
+		h.gone = ts == 0
+		return nil
+	})
 }
 
 // changedByTransaction reports whether the transaction has changed a row of the input. The changes by the WITH queries of the statement
@@ -231,7 +247,7 @@ func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
 }
 
 // shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query
-// returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the positions in ks of the rows that
+// returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the ascending positions in ks of the rows that
 // are missing or have other keys. These include the rows that change while it waits, because their writer has locked them FOR UPDATE.
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
 	t := l.r.AtSnapshot()
@@ -280,6 +296,7 @@ func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, er
 			changed = append(changed, i)
 		}
 	}
+	slices.Sort(changed)
 	return changed, nil
 }
 

@@ -218,7 +218,7 @@ func (pt *Point) ReadsAfterWrite() bool {
 func (pt *Point) Run(ctx context.Context, st *PointState, c *Context, sink Sink) (_ int64, err error) {
 	r := &st.r
 	r.start(ctx, c, pt.plan)
-	r.BeginSnapshot(false)
+	r.ChooseMark(false)
 	defer r.CloseMark()
 	defer r.Leave(r.Enter())
 	defer run.RecoverAbort(&err)

@@ -290,7 +290,8 @@ func (p *projectSetOp) Close() {
 func (p *projectSetOp) Want(d run.Demand) { p.in.Want(d.Uncounted()) }
 
 func (p *projectSetOp) Next() (*types.Batch, error) {
-	if p.out.Reset(); p.failure == nil {
+	p.out.Reset()
+	if p.failure == nil {
 		p.failure = p.fill()
 	}
 	if p.out.N == 0 || txn.Retryable(p.failure) {

@@ -18,7 +18,7 @@ func (c *Cursor) Suspend() error {
 		return nil
 	case p.Writes() || p.Ruled: // it runs completely at the first call of Next
 		if !c.opened {
-			c.frozen = &txn.Snapshot{}
+			c.frozen = &txn.Snapshot{} // it has no timestamp yet, and resume takes one
 		}
 		return nil
 	case p.ReadsDefinitions && p.ReadOnly && !p.Traits.Any(expr.HasEffects): // the catalog has no snapshots
@@ -33,7 +33,7 @@ func (c *Cursor) Suspend() error {
 		return err
 	}
 	r.HideLaterWrites()
-	c.frozen = new(r.Txn.Frozen(nil))
+	c.frozen = new(r.Txn.Frozen())
 	return nil
 }
 
@@ -53,6 +53,9 @@ func (c *Cursor) resume() txn.Depth {
 // Detach reads and locks all remaining rows now, and later calls of Next return them. The Cursor can then outlive its transaction. If
 // Detach fails, Next returns the same error.
 func (c *Cursor) Detach() error {
+	if c.r.Plan.Ruled && c.unread == nil { // the first call of Next runs all steps
+		c.unread, _ = c.Next()
+	}
 	if c.root == nil || c.err != nil || c.done && c.unread == nil {
 		return c.err
 	}

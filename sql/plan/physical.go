@@ -658,13 +658,13 @@ type PCTE struct {
 	Types      []*types.T
 }
 
-// RunsUserCode reports whether the statement may call functions of users, which can run queries of their own.
-func (p *Physical) RunsUserCode() bool {
+// MayCallUserCode reports whether the statement may call functions of users, which can run queries of their own.
+func (p *Physical) MayCallUserCode() bool {
 	return p.CallsMayWrite || p.Traits.Any(expr.CallsUserCode|expr.ChecksDomain)
 }
 
 // UsesSnapshot reports whether the statement, or a function that it calls, may read at the statement's snapshot.
-func (p *Physical) UsesSnapshot() bool { return len(p.Relations) > 0 || p.RunsUserCode() }
+func (p *Physical) UsesSnapshot() bool { return len(p.Relations) > 0 || p.MayCallUserCode() }
 
 // ReadsTables reports whether the statement or one of its stable functions reads tables. An INSERT of constant rows does not.
 func (p *Physical) ReadsTables() bool {

@@ -28,6 +28,9 @@ type PLockTarget struct {
 	Table  *catalog.Table
 	KeyOrd int // position of the row key in the input row
 	RowLock
+	// ByCtid says that the query selects the rows by their ctid. A row that changes before its lock is then dropped, as in PostgreSQL, where
+	// each version has its own ctid. DELETE ... WHERE ctid IN (SELECT ctid ... LIMIT 100) relies on this.
+	ByCtid bool
 }
 
 // PLockSource is a FROM item of a query that locks rows. Recheck reads the item's row with a PWorkTable over Row.

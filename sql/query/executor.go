@@ -84,8 +84,10 @@ func (ex *Executor) Observed(x *exec.Context, c *Plan, text string) *exec.Contex
 	return ex.recorder.Observe(x, c.Plan, cmp.Or(c.source, text))
 }
 
-// EnterCall calls exec.Env.EnterCall for the open transaction.
-func (ex *Executor) EnterCall(stable bool) run.Call { return ex.env.EnterCall(ex.state.Txn.KV, stable) }
+// MarkForCall calls exec.Env.MarkForCall for the open transaction.
+func (ex *Executor) MarkForCall(stable bool) run.Call {
+	return ex.env.MarkForCall(ex.state.Txn.KV, stable)
+}
 
 // ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
 func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }

@@ -10,7 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/txn"
 )
 
 // RoutinePlanner implements routine.Planner.
@@ -28,22 +27,20 @@ func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {
 func (h RoutinePlanner) PlanContext() *bind.Context {
 	coll := h.state.Catalog()
 	pc := h.planner.Context(coll, nil)
-	if mark := h.env.InnermostMark(); h.state.Stable && mark != nil && coll.HasChanges() {
-		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, h.tablesAt(mark)}
+	if mark := h.env.InnermostMark(); h.state.Stable && mark != nil && coll.HasChanges() && mark.Precedes(h.state.Txn.LastDefinition) {
+		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, withoutNewIndexes(coll)}
 	}
 	return pc
 }
 
-// tablesAt returns a function that hides the indexes of the tables that the transaction has altered since a write mark. A stable function
-// needs it, because its mark hides the entries of a later index.
-func (h RoutinePlanner) tablesAt(mark txn.Mark) func(*catalog.Table) *catalog.Table {
+// withoutNewIndexes returns a function that hides the indexes that the transaction has created. A stable function needs it after a
+// schema change, because its snapshot may lack the entries of such an index.
+func withoutNewIndexes(coll *catalog.Collection) func(*catalog.Table) *catalog.Table {
 	seen := map[*catalog.Table]*catalog.Table{nil: nil}
 	return func(t *catalog.Table) *catalog.Table {
 		if _, ok := seen[t]; !ok {
-			seen[t] = t
-			if changed, err := mark.Changed(h.state.Ctx, catalog.DescriptorKey(t.ID)); changed || err != nil {
-				seen[t] = t.WithoutIndexes()
-			}
+			original, _ := coll.Original(t.ID).(*catalog.Table)
+			seen[t] = t.WithIndexesOf(original)
 		}
 		return seen[t]
 	}

@@ -133,7 +133,7 @@ func (g *Gateway) maySend(st *Statement) bool {
 		}
 	}
 	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && g.Planner.IsReproducible(st.Generic) && s.Eval.Random == nil &&
-		!(st.HasCursors && p.RunsUserCode()) && len(s.Active) == 0
+		!(st.HasCursors && p.MayCallUserCode()) && len(s.Active) == 0
 }
 
 // Describe returns explain.Options.RunsOn for a statement.

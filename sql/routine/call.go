@@ -45,7 +45,7 @@ func (x *interpreter) call(q *plpgsql.SQL) error {
 	}
 	// Stable functions in the arguments need a snapshot. The procedure must not start over with them, because it may commit.
 	if p.Physical().ReadsTables() {
-		if err := x.atSnapshot(x.volatile(), p, func() error { return nil }); err != nil {
+		if err := x.asQuery(x.volatile(), p, func() error { return nil }); err != nil {
 			return err
 		}
 	}

@@ -45,7 +45,7 @@ func (x *interpreter) userCast(d types.Datum, from, to *types.T) (types.Datum, e
 	if err != nil {
 		return types.Null, err
 	}
-	err = x.atSnapshot(x.volatile(), p, func() (err error) {
+	err = x.asQuery(x.volatile(), p, func() (err error) {
 		d, err = x.runCast(x.ec, p, d)
 		return err
 	})

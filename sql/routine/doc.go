@@ -4,11 +4,15 @@
 // The statements of all other bodies run one after the other in the transaction of the caller:
 //
 //	sqlbody.go      bodies in SQL
+//	sqlset.go       set functions in SQL, which compute their rows on demand
+//	source.go       the rows of a running query, for loops and set functions
 //	interpreter.go  bodies in PL/pgSQL, which package plpgsql parses
 //	triggers.go     trigger functions, with the rows and names that they see
 //
 // The variables of a PL/pgSQL routine are parameters of its statements, by name. So the planner and the executor run these
 // statements as they run all others. A Runner keeps the plans.
+//
+// Each query of a volatile routine takes a new snapshot. A stable routine uses that of its caller.
 //
 // A Runner belongs to one session, its Host. The Host plans statements, changes the role, and owns the transaction and the
 // cursors.

@@ -382,19 +382,17 @@ func catchable(err error) *sqlstate.Error {
 	return nil
 }
 
-// handlerOf returns the block's handler for an error, or nil if there is none. OTHERS leaves a conflict to the session, which can
-// often repeat the transaction.
+// handlerOf returns the block's handler for an error, or nil if there is none.
 func handlerOf(b *plpgsql.Block, err error) *plpgsql.Handler {
 	e := catchable(err)
 	if e == nil {
 		return nil
 	}
-	_, conflict := errors.AsType[*kv.RetryError](err)
 	for i := range b.Handlers {
 		for _, code := range b.Handlers[i].Codes {
 			class, isClass := strings.CutSuffix(code, "000")
 			switch {
-			case code == "" && e.Code != sqlstate.QueryCanceled && e.Code != sqlstate.AssertFailure && !conflict,
+			case code == "" && e.Code != sqlstate.QueryCanceled && e.Code != sqlstate.AssertFailure,
 				code != "" && (code == string(e.Code) || isClass && strings.HasPrefix(string(e.Code), class)):
 				return &b.Handlers[i]
 			}

@@ -218,7 +218,7 @@ func (x *interpreter) evaluateSimple(p Plan, e expr.Expr, params []types.Datum) 
 		return d.Clone(), err
 	}
 	d := types.Null
-	err := x.atSnapshot(x.volatile(), p, func() (err error) {
+	err := x.asQuery(x.volatile(), p, func() (err error) {
 		d, err = e.Eval(x.simple, nil)
 		return err
 	})
@@ -350,8 +350,8 @@ func (x *interpreter) resolve(st *parser.Statement, args Arguments) (*parser.Sta
 // volatile reports whether the queries of the routine may write, and take snapshots of their own.
 func (x *interpreter) volatile() bool { return x.function == nil || x.function.Volatility == 'v' }
 
-// atSnapshot calls run to execute a query with the plan p. The query of a stable function has the snapshot of the function's caller.
-func (r *Runner) atSnapshot(volatile bool, p Plan, run func() error) error {
+// asQuery calls run to execute a query with the plan p. The query of a stable function has the snapshot of the function's caller.
+func (r *Runner) asQuery(volatile bool, p Plan, run func() error) error {
 	if !volatile {
 		return run()
 	}
@@ -374,7 +374,7 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 // query starts a plan, and calls read. The query may start over until read returns, so read may be called several times. It must take
 // all rows that the routine needs, or suspend the query. The caller must close the result.
 func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, params []types.Datum, read func(*source) error) (rows *source, _ error) {
-	err := r.atSnapshot(volatile, p, func() (err error) {
+	err := r.asQuery(volatile, p, func() (err error) {
 		rows = &source{host: r.host, columns: fieldsOf(p.Physical()), mem: r.host.Memory().NewAccount()}
 		if rows.cursor, err = exec.Open(ec.Ctx, p.Physical(), r.host.ExecContext(ec, p, params, rows.mem)); err == nil {
 			err = read(rows)

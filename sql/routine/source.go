@@ -27,7 +27,7 @@ const (
 	loopRows      = 50
 )
 
-// aheadBytesMax limits the rows that readAndSuspend reads although nobody has asked for them.
+// aheadBytesMax limits the memory for the rows that readAndSuspend reads in advance.
 const aheadBytesMax = 256 << 10
 
 // writes reports whether the statement changes data. It then runs to completion, even if the routine needs only its first row.
@@ -88,13 +88,13 @@ func (r *source) readAhead(n int) error {
 // isPure reports whether the query neither locks nor changes anything.
 func (r *source) isPure() bool {
 	p := r.cursor.Plan()
-	return p.ReadOnly && !p.RunsUserCode() && !p.Traits.Any(p.Effects())
+	return p.ReadOnly && !p.MayCallUserCode() && !p.Traits.Any(p.Effects())
 }
 
-// readAndSuspend computes the first n rows, and prepares the query for other statements that run before the remaining rows are read. In
-// a stable function, these neither write nor take a snapshot.
+// readAndSuspend computes the first n rows, and then suspends the query. A stable function needs no suspension, because its statements
+// neither write nor take a snapshot.
 //
-// To suspend a query can take a wait for the clocks of other nodes. So a pure query first reads on, because it is likely to end soon.
+// Suspend may wait for the clocks of other nodes. So a pure query first reads further, in the hope that it ends.
 func (r *source) readAndSuspend(n int, volatile bool) error {
 	if err := r.readAhead(n); r.cursor == nil || !volatile || err != nil {
 		return err

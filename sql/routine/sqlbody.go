@@ -51,7 +51,7 @@ func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, args []types.Datum, 
 		if last == nil || err != nil {
 			return err
 		}
-		return r.atSnapshot(f.Volatility == 'v', last, func() error {
+		return r.asQuery(f.Volatility == 'v', last, func() error {
 			to.begin()
 			return r.runStatement(ec, b, last, args, to.first, func(row types.Row) error { return to.row(b.value(c.T, row)) })
 		})
@@ -114,7 +114,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, args []types.Datu
 		if i == len(b.statements)-1 && c.T.OID != types.OIDVoid && b.casts != nil {
 			return b, p, nil
 		}
-		if err := r.atSnapshot(f.Volatility == 'v', p, func() error { return r.runStatement(ec, b, p, args, false, nil) }); err != nil {
+		if err := r.asQuery(f.Volatility == 'v', p, func() error { return r.runStatement(ec, b, p, args, false, nil) }); err != nil {
 			return nil, nil, err
 		}
 	}

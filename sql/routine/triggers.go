@@ -38,8 +38,8 @@ type triggerProgram struct {
 	used         usedColumns
 }
 
-// condition stands for the WHEN clause of a trigger. It reads at the snapshot of the statement, like a stable function.
-var condition = catalog.Function{Volatility: 's'}
+// whenClause stands for the WHEN clause of a trigger. It reads at the snapshot of the statement, like a stable function.
+var whenClause = catalog.Function{Volatility: 's'}
 
 // Wants implements write.Triggers.
 func (r *Runner) Wants(e *write.TriggerEvent) (bool, error) {
@@ -54,7 +54,7 @@ func (r *Runner) Wants(e *write.TriggerEvent) (bool, error) {
 	if full.Old, err = code.withVirtual(ec, e.Old); err != nil {
 		return false, err
 	}
-	x := &interpreter{Runner: r, ec: ec, program: code.program, name: f.Name, function: &condition}
+	x := &interpreter{Runner: r, ec: ec, program: code.program, name: f.Name, function: &whenClause}
 	if x.vars, err = code.records(&full); err != nil {
 		return false, err
 	}

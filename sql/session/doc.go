@@ -14,6 +14,6 @@
 //
 // # Frames
 //
-// Functions, triggers and expressions of the catalog run in a frame. The frame determines the current role, what the code may
-// do, and whether its statements take new snapshots. State.Within enters and leaves a frame, also after errors.
+// Functions, triggers and expressions of the catalog run in a frame. The frame determines the current role and what the code may
+// do. State.Within enters and leaves a frame, also after errors.
 package session

@@ -106,8 +106,7 @@ type State struct {
 	Journal journal.Writer
 	// Filling is the table or materialized view that CREATE TABLE AS or REFRESH fills.
 	Filling catalog.ID
-	// Active are the plans that are being executed: the statement's plan, those of the functions that it calls, and those of
-	// loops in these functions.
+	// Active are the plans that are being executed: the statement's plan, and those of the functions that it calls.
 	Active []*plan.Physical
 	// EndedInside means that the running procedure or DO block has ended a transaction.
 	EndedInside bool

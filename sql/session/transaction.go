@@ -73,7 +73,9 @@ type Txn struct {
 	// Statements is the number of statements that have finished or are suspended. After the first one, the client has received results,
 	// so the server cannot restart the transaction without telling the client.
 	Statements int
-	// Reading means that the client's statement has begun a query that may still read tables at the active snapshot.
+	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
+	LastDefinition uint32
+	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
 	Reading bool
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
@@ -319,7 +321,7 @@ func (s *State) ResetTxn() {
 	t.Block, t.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
-	t.Numbers = TxnNumbers{}
+	t.Numbers, t.LastDefinition = TxnNumbers{}, 0
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.MayPrecede.Store(false)

@@ -454,7 +454,8 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 // timestamp cache.
 func (e *evaluation) findRowEnd(o *kv.Op) (err error) {
 	since := o.RefreshFrom
-	if o.PushedTS = 0; since == 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
+	o.PushedTS = 0
+	if since == 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
 		return nil
 	}
 	if e.req.NoIntents || !e.c.MetIntents() {

@@ -39,7 +39,8 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 		req.Newest, req.Blind = e.blind(o)
 	}
 	ts, err := mvcc.WriteIntent(e.c, e.write(), &req, &e.req.Stats)
-	if o.Result &^= kv.Exists; err == mvcc.ErrExists {
+	o.Result &^= kv.Exists
+	if err == mvcc.ErrExists {
 		o.Result, o.TS = o.Result|kv.Exists, ts
 		return nil
 	}

@@ -155,30 +155,32 @@ func bindPortal(query string) protocolStep {
 	return send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{})
 }
 
-// TestLimitsOfBoundQueries shows that a bound query is right or refused after large writes and schema changes, and that its xmin lasts.
-func TestLimitsOfBoundQueries(t *testing.T) {
-	spanlite := newPeer(t, newPair(t, "bound_limits").spanlite, shared.spanlite("bound_limits"))
-	play := func(query, between, after string) []string {
-		return spanlite.play("", []protocolStep{
+// TestSnapshotsOfBoundQueries shows that a bound query keeps its snapshot after large writes and schema changes, and that its xmin lasts.
+func TestSnapshotsOfBoundQueries(t *testing.T) {
+	pair := newPair(t, "bound_snapshots")
+	postgres, spanlite := newPeer(t, pair.postgres, shared.postgres("bound_snapshots")), newPeer(t, pair.spanlite, shared.spanlite("bound_snapshots"))
+	steps := func(query, between, after string) []protocolStep {
+		return []protocolStep{
 			send(&pgproto3.Query{String: "begin; update t set n = 3 where id = 3"}), bindPortal(query), send(&pgproto3.Query{String: between}),
 			send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: after}),
-		})
+		}
 	}
-	const large = "update t set n = 9; insert into t select generate_series(10, 60000)"
-	require.Contains(t, play("select count(*), sum(n) from t", large, "rollback"), `row ["4" "3"]`)
-	require.Contains(t, play("select id from t for update", large, "rollback"), "ERROR 0A000")
-	const fetchOne = "update t set n = 1 where id = 2; fetch from p; "
-	require.Contains(t, play("select id from t for update", fetchOne+large+"; fetch all from p", "rollback"), "ERROR 0A000")
-	require.Contains(t, play("select id from t", "truncate t", "rollback"), "ERROR 55006")
-	require.Contains(t, play("select total()", "create index on t (n)", "rollback"), "ERROR 55006")
-	require.NotContains(t, play("select total()", "select 1; fetch all from p; truncate t", "rollback"), "ERROR 55006")
+	play := func(query, between, after string) []string { return spanlite.play("", steps(query, between, after)) }
+	const large = "update t set n = 9 where id > 1; insert into t select generate_series(10, 60000)"
 	const replace = "alter table t rename to old; create table t as select generate_series(1, 2000) as id"
-	require.Contains(t, play("select count(*) from t", replace, "rollback"), `row ["4"]`)
-	require.Contains(t, play("select id from t for update", replace, "rollback"), "complete SELECT 4")
-	require.Contains(t, spanlite.play("", []protocolStep{ // the transaction has not used t, so the query is planned again
-		send(&pgproto3.Query{String: "begin"}), bindPortal("select id from t for update"), send(&pgproto3.Query{String: replace}),
-		send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: "rollback"}),
-	}), "ERROR 55006")
+	for _, tc := range [][2]string{
+		{"select count(*), sum(n) from t", large},
+		{"select id from t order by id for update", large},
+		{"select id from t order by id for update", "update t set n = 1 where id = 2; fetch from p; " + large + "; fetch all from p"},
+		{"select id from t", "truncate t"},
+		{"select total()", "create index on t (n); update t set n = 7"},
+		{"select total()", "select 1; fetch all from p; truncate t"},
+		{"select count(*) from t", replace},
+		{"select id from t order by id for update", replace},
+	} {
+		all := steps(tc[0], tc[1], "rollback")
+		require.Equal(t, postgres.play("", all), spanlite.play("", all), "%q", tc)
+	}
 
 	const xmin = "select xmin from t where id = 3"
 	rows := slices.DeleteFunc(play(xmin, "savepoint s", "commit; "+xmin), func(line string) bool { return !strings.HasPrefix(line, "row ") })

@@ -68,7 +68,8 @@ func (o *Object) Freeze(ctx context.Context) error {
 			return err
 		}
 	}
-	o.at, o.size = o.txn.Frozen(o.txn.Mark()), size
+	o.at, o.size = o.txn.Frozen(), size
+	o.at.Writes = o.txn.Mark()
 	return nil
 }
 

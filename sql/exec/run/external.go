@@ -18,7 +18,7 @@ func All(int) bool { return true }
 
 // LoadValues replaces the wanted references among values by their external values (package rowenc).
 //
-// Most rows come from the statement snapshot. The others come from locking reads and from the checks of constraints, which see the
+// Most rows come from the snapshot of the query. The others come from locking reads and from the checks of constraints, which see the
 // newest versions. So LoadValues tries both.
 func (r *State) LoadValues(values []types.Datum, wanted func(i int) bool) error {
 	return r.loadValuesAt(0, values, wanted)

@@ -32,19 +32,19 @@ func (r *State) AtSnapshot() Txn {
 // WithWrites is like AtSnapshot, but its reads see all writes. The checks of keys and constraints must use it.
 func (r *State) WithWrites() Txn { return r.Txn }
 
-// BeginSnapshot chooses the write mark, before the first read. rereads says that the execution itself reads after it has written.
-func (r *State) BeginSnapshot(rereads bool) {
+// ChooseMark chooses the write mark, before the first read. rereads says that the execution itself reads after it has written.
+func (r *State) ChooseMark(rereads bool) {
 	switch p := r.Plan; {
 	case r.mark != nil:
 	case r.Stable && r.innermostMark != nil:
 		r.mark = r.innermostMark.Share()
-	case rereads, (len(p.Relations) > 0 || p.Traits.Any(expr.ReadsSnapshot)) && p.RunsUserCode(): // a stable function can call a volatile one
+	case rereads, (len(p.Relations) > 0 || p.Traits.Any(expr.ReadsSnapshot)) && p.MayCallUserCode(): // a stable function can call a volatile one
 		r.mark = r.Txn.Mark()
 	}
 }
 
 // HideLaterWrites takes a write mark, unless the execution has one.
-func (r *State) HideLaterWrites() { r.BeginSnapshot(true) }
+func (r *State) HideLaterWrites() { r.ChooseMark(true) }
 
 // CloseMark releases the write mark after the last read.
 func (r *State) CloseMark() {
@@ -62,9 +62,9 @@ func (r *State) ChangedSinceMark(key []byte) (bool, error) {
 	return r.mark.Changed(r.Ctx, key)
 }
 
-// FollowRow is called with the new key of a row that another transaction has moved while the execution was about to lock it. It returns
-// true, for txn.View.GetMoved. The statement may now write this key, which can lie ahead of its scan.
-func (r *State) FollowRow([]byte) bool {
+// AcceptMovedRow is called with the new key of a row that another transaction has moved while the execution was about to lock it. It returns
+// true, for txn.View.GetFollowing. The statement may now write this key, which can lie ahead of its scan.
+func (r *State) AcceptMovedRow([]byte) bool {
 	r.HideLaterWrites()
 	return true
 }
@@ -75,11 +75,11 @@ type Call struct {
 	outer, mark txn.Mark
 }
 
-// EnterCall sets the write mark for the queries of a function in t. The caller must call Leave on the result.
+// MarkForCall sets the write mark for the queries of a function in t. The caller must call Leave on the result.
 //
 // A volatile function has none, because each of its queries takes its own. A stable function has that of the calling query. If an
 // expression of PL/pgSQL calls it, there is no such query, so it takes a new one.
-func (e *Env) EnterCall(t *txn.Txn, stable bool) Call {
+func (e *Env) MarkForCall(t *txn.Txn, stable bool) Call {
 	c := Call{env: e, outer: e.innermostMark}
 	if !stable {
 		e.innermostMark = nil
@@ -92,7 +92,8 @@ func (e *Env) EnterCall(t *txn.Txn, stable bool) Call {
 
 // Leave ends the call.
 func (c Call) Leave() {
-	if c.env.innermostMark = c.outer; c.mark != nil {
+	c.env.innermostMark = c.outer
+	if c.mark != nil {
 		c.mark.Close()
 	}
 }

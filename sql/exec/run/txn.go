@@ -17,7 +17,7 @@ type Txn struct {
 	Locker
 }
 
-// TxnOf returns t at its own snapshot.
+// TxnOf returns t at its active timestamp.
 func TxnOf(t *txn.Txn) Txn { return Txn{txn.View{From: t}, t, t, t} }
 
 // Snapshots provides the snapshots of a transaction, and shares them with other goroutines and transactions.
@@ -27,7 +27,7 @@ type Snapshots interface {
 	Mark() txn.Mark
 	StepStatement() bool
 	Settle(ctx context.Context, why txn.Purpose) error
-	Frozen(writes txn.Mark) txn.Snapshot
+	Frozen() txn.Snapshot
 	Resume(frozen txn.Snapshot) txn.Depth
 	LeaveCall(outer txn.Depth)
 	Local(start, end []byte) bool

@@ -53,7 +53,7 @@ func (p *pointSource) Next() (run.Page, error) {
 
 // lockEach is like run.State.GetEach, but follows a row that has moved to another one of the keys.
 func (p *pointSource) lockEach(r *run.State, ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
-	return r.AtSnapshot().GetMoved(r.Ctx, ks, lock, following(p.r, p.points), f)
+	return r.AtSnapshot().GetFollowing(r.Ctx, ks, lock, following(p.r, p.points), f)
 }
 
 // indexJoin reads the table rows of the entries of a secondary index. It looks up at most a batch of them at a time.

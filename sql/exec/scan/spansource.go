@@ -16,13 +16,13 @@ import (
 // span is a range of an index. If end is nil, the span is the single key start.
 type span struct{ start, end []byte }
 
-// following returns txn.ScanOptions.Moved for a locking scan of spans. The spans are all conditions of such a scan, so a row that has
+// following returns txn.ScanOptions.AcceptMoved for a locking scan of spans. The spans are all conditions of such a scan, so a row that has
 // moved still satisfies them if its new key is inside.
 func following(r *State, spans []span) func(key []byte) bool {
 	return func(key []byte) bool {
 		return slices.ContainsFunc(spans, func(sp span) bool {
 			return bytes.Equal(key, sp.start) || bytes.Compare(key, sp.start) > 0 && bytes.Compare(key, sp.end) < 0
-		}) && r.FollowRow(key)
+		}) && r.AcceptMovedRow(key)
 	}
 }
 
@@ -151,7 +151,7 @@ func (s *spanSource) readKey() (run.Page, error) {
 func (s *spanSource) readCurrent() (run.Page, error) {
 	opt := txn.ScanOptions{Reverse: s.n.Reverse, MaxBytes: s.bytes, MaxRows: s.maxRows, Lock: s.lock}
 	if s.lock.Strength != kv.LockNone {
-		opt.Moved = following(s.r, s.spans)
+		opt.AcceptMoved = following(s.r, s.spans)
 		opt.MaxRows = cmp.Or(s.n.Limit, opt.MaxRows) // other transactions would have to wait for surplus locks
 	}
 	if s.pushes() && !s.local {

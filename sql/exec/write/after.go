@@ -73,7 +73,8 @@ func (r *State) queueEvents(events ...TriggerEvent) {
 
 // Finish runs the checks, the actions of foreign keys and the AFTER triggers of the statement.
 func (r *State) Finish() (err error) {
-	if r.passDeferred(); r.Load != nil {
+	r.passDeferred()
+	if r.Load != nil {
 		err = r.Load.add(r)
 	} else {
 		err = r.runQueues()

@@ -553,8 +553,8 @@ func (q *constraintQueue) newValues(a fkAction, child *plan.TableWrite, fk *cata
 // statement's snapshot and before that lock. So eachReference reads the newest versions instead of the snapshot. At REPEATABLE
 // READ, changing a row that is newer than the snapshot fails with 40001.
 //
-// If a row leaves its key while eachReference waits for it, it may have got another primary key. Then eachReference calls forget and
-// searches again.
+// If a row leaves its key while eachReference waits for it, it may have got another primary key. The page may then have had the row
+// twice, or a later page may miss it. So eachReference calls forget and searches again.
 func (q *constraintQueue) eachReference(
 	parent, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, strength kv.LockStrength, limit int,
 	forget func(), fn func(key, value []byte) error,

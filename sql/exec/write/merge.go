@@ -171,7 +171,7 @@ func (o *mergeOp) lock(rows []*mergeRow, lock txn.Locking) error {
 		ks[i] = m.key
 	}
 	room := o.r.KeyPageBytes()
-	return o.r.AtSnapshot().GetMoved(o.r.Ctx, ks, lock, o.r.FollowRow, func(i int, value []byte, ts hlc.Timestamp) error {
+	return o.r.AtSnapshot().GetFollowing(o.r.Ctx, ks, lock, o.r.AcceptMovedRow, func(i int, value []byte, ts hlc.Timestamp) error {
 		m := rows[i]
 		m.key, m.same = ks[i], ts == 0 // the transaction's own version
 		if m.same || value == nil {

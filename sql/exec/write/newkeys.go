@@ -169,11 +169,11 @@ func (r *State) Duplicate(ctx context.Context, entry, value []byte) error {
 	return run.InternalError("key %x exists, but the statement has not written its table", entry)
 }
 
-// Holder implements txn.Claimant. Bulk claims do not wait for holders.
-func (r *State) Holder(_, _ []byte) ([]byte, error) { return nil, nil }
+// RowKeyOf implements txn.Claimant. Bulk claims do not wait for the writers of rows.
+func (r *State) RowKeyOf(_, _ []byte) ([]byte, error) { return nil, nil }
 
-// Holder implements txn.Claimant.
-func (w *writer) Holder(entry, value []byte) ([]byte, error) {
+// RowKeyOf implements txn.Claimant.
+func (w *writer) RowKeyOf(entry, value []byte) ([]byte, error) {
 	if x := w.indexWith(entry); x != nil && x != &w.t.Primary {
 		return w.codec.RowKeyOfEntry(nil, x, entry, value)
 	}

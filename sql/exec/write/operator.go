@@ -68,14 +68,14 @@ func callsBeforeRows(n plan.PhysNode) bool {
 		return true
 	case *plan.PProjectSet:
 		list, isList := n.Input.(*plan.PValues)
-		return isList && len(list.Rows) == 1 && !slices.ContainsFunc(n.Funcs, inSQL)
+		return isList && len(list.Rows) == 1 && !slices.ContainsFunc(n.Funcs, callsSQLFunction)
 	case *plan.PInsert, *plan.PProject, *plan.PFilter:
 		return !plan.OwnPhysTraits(n).Any(expr.MayWrite) && callsBeforeRows(n.Kids()[0])
 	}
 	return false
 }
 
-func inSQL(f plan.PFunc) bool {
+func callsSQLFunction(f plan.PFunc) bool {
 	call, ok := f.Call.(*expr.Call)
 	if !ok {
 		return false

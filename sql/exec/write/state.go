@@ -77,7 +77,7 @@ type State struct {
 	// schemes caches the partitioning schemes of the written tables.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// Hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
-	// own writes, so it takes a write mark (run.State.BeginSnapshot). written then has the keys that it has written.
+	// own writes, so it takes a write mark (run.State.ChooseMark). written then has the keys that it has written.
 	Hide    bool
 	written map[string]bool
 	// first is the first part of the statement that has begun.

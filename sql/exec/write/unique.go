@@ -139,7 +139,7 @@ func (r *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 }
 
 // reserveKey is the lock for a new unique key. As in PostgreSQL, a key is taken even if its row is newer than the snapshot.
-var reserveKey = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true, AnyAge: true}
+var reserveKey = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true, AcceptNewer: true}
 
 // setHolder takes the stored value of the key, which is nil if the key is absent.
 func (k *uniqueKey) setHolder(w *writer, value []byte) (err error) {
@@ -154,9 +154,9 @@ func (k *uniqueKey) setHolder(w *writer, value []byte) (err error) {
 	return err
 }
 
-// awaitHolder waits for the transaction that writes the row of an index entry, and reads the entry again. It may be free then, because
+// awaitRowWriter waits for the transaction that writes the row of an index entry, and reads the entry again. It may be free then, because
 // a writer locks only the row, and changes the entries when it commits.
-func (k *uniqueKey) awaitHolder(w *writer) error {
+func (k *uniqueKey) awaitRowWriter(w *writer) error {
 	r, t := w.r, w.r.WithWrites()
 	if err := r.stopPrefetch(); err != nil {
 		return err

@@ -228,7 +228,7 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 		if err := cmp.Or(err, k.setHolder(to.w, value)); err != nil {
 			return err
 		}
-		if err := k.awaitHolder(to.w); err != nil {
+		if err := k.awaitRowWriter(to.w); err != nil {
 			return err
 		} else if k.holder != nil {
 			return to.w.duplicate(k.index, row)

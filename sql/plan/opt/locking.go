@@ -13,7 +13,7 @@ import (
 // planLockRows plans the locking of the rows that a query returns. A scan that reads a single row by its key also locks this row.
 // all says that every row of the result will be read. In this case, a scan without conditions also locks the rows that it reads.
 func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys {
-	single := lockable(n.Input, n.Targets)
+	single := lockable(n.Input, n.Targets) && !selectsByCtid(n.Input, n.Targets[0].Rel)
 	if single {
 		ph := o.plan(n.Input, req)
 		if scans := scansOf(ph.node); scans != nil && !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) || !all && !s.SingleKey() }) {
@@ -34,7 +34,9 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 	lay := in.layout()
 	node := &plan.PLockRows{Input: in.node}
 	for _, t := range n.Targets {
-		node.Targets = append(node.Targets, plan.PLockTarget{Table: t.Rel.Table, KeyOrd: lay[t.Rel.Hidden(plan.RowKeyOrd)], RowLock: t.RowLock})
+		node.Targets = append(node.Targets, plan.PLockTarget{
+			Table: t.Rel.Table, KeyOrd: lay[t.Rel.Hidden(plan.RowKeyOrd)], RowLock: t.RowLock, ByCtid: selectsByCtid(n.Input, t.Rel),
+		})
 	}
 	for _, s := range r.sources {
 		s.lower(o, n, lay)
@@ -53,6 +55,63 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 	b := in.base()
 	node.PhysBase = o.baseOf(in.cols(), b.Rows, b.Startup, b.Total+b.Rows*costLookup)
 	return &phys{node: node, order: in.order}
+}
+
+// selectsByCtid reports whether each row of a query must have a certain ctid in rel (plan.PLockTarget.ByCtid).
+func selectsByCtid(query plan.Node, rel *plan.Relation) (found bool) {
+	ctid := rel.Hidden(plan.CtidOrd)
+	if ctid == plan.NoCol {
+		return false
+	}
+	eachNode(query, func(n plan.Node) {
+		var conds []expr.Expr
+		switch n := n.(type) {
+		case *plan.Filter:
+			conds = n.Conds
+		case *plan.Join:
+			if n.Kind == plan.InnerJoin || n.Kind == plan.SemiJoin {
+				conds = n.On
+			}
+		}
+		found = found || slices.ContainsFunc(conds, func(e expr.Expr) bool { return equatesColumn(e, ctid) })
+	})
+	return found
+}
+
+// equatesColumn reports whether a condition says that a column is equal to a value, or to one of several. WHERE CURRENT OF does not count.
+func equatesColumn(cond expr.Expr, column plan.ColID) bool {
+	var operands []expr.Expr
+	switch e := cond.(type) {
+	case *expr.Call:
+		if e.Op != nil && e.Op.Compare == expr.CmpEQ && !slices.ContainsFunc(e.Args, isCurrentOf) {
+			operands = e.Args
+		}
+	case *expr.ScalarArray:
+		if e.Op.Compare == expr.CmpEQ && !e.All {
+			operands = []expr.Expr{e.Left}
+		}
+	case *expr.InList:
+		if !e.Not {
+			operands = []expr.Expr{e.Arg}
+		}
+	case *expr.Subquery:
+		if test, ok := e.Test.(*expr.Call); ok && e.Kind == expr.SubAny && test.Op != nil && test.Op.Compare == expr.CmpEQ {
+			operands = e.Left
+		}
+	}
+	return slices.ContainsFunc(operands, func(x expr.Expr) bool {
+		ref, ok := x.(*expr.ColumnRef)
+		return ok && plan.ColID(ref.Ordinal) == column
+	})
+}
+
+func isCurrentOf(e expr.Expr) (found bool) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		call, ok := e.(*expr.Call)
+		found = found || ok && call.Fn.Name == "spanlite_current_of"
+		return !found
+	})
+	return found
 }
 
 // whole reports whether a scan returns every row that it reads, and reads only table rows rather than index entries.

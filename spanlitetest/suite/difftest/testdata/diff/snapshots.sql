@@ -143,3 +143,13 @@ begin;
 declare c cursor for select 1 / noisy(2 - g) from generate_series(1, 2) g;
 fetch all c;
 rollback;
+
+-- A stable function does not use a new index of a temporary table either.
+create temp table scratch as select g as v from generate_series(1, 3000) g;
+analyze scratch;
+create function matches(k int) returns bigint stable language plpgsql as $$ begin return (select count(*) from scratch where v = k); end $$;
+begin;
+declare c cursor for select matches(1);
+create index on scratch (v);
+fetch c;
+rollback;
