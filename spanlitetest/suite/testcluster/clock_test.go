@@ -268,6 +268,9 @@ func TestOtherNodeDelaysNoSnapshot(t *testing.T) {
 		check()
 		moveLease(t, c, 1, 1) // a slow timekeeper widens all intervals
 		separate(c, func(from, to int) time.Duration { return time.Duration(max(from, to)/3) * 100 * time.Millisecond })
+		// separate makes node 2 forget its interval for a moment. The slow node is then one of only two, so its interval counts as
+		// usual. The nodes keep the resulting wait for up to 11.2 s.
+		time.Sleep(6 * time.Second)
 		check()
 		c.Heal()
 		moveLease(t, c, 1, 3)
