@@ -60,8 +60,10 @@ func (s *Session) suspend(p *portal, x execution) error {
 		p.release()
 	} else if err := s.BeforeOutput(); err != nil {
 		return err
-	} else if err := p.run.cursor.Suspend(); err != nil {
-		return err
+	} else if p.run != nil { // a statement without a plan has computed all its rows
+		if err := p.run.cursor.Suspend(); err != nil {
+			return err
+		}
 	}
 	return s.conclude(x, s.state.Client.Suspended)
 }

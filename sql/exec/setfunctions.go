@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -262,7 +264,7 @@ type projectSetOp struct {
 	k       int
 	row     types.Row
 	started bool
-	// effects says that the functions have side effects, so each batch has one row.
+	// effects says that the functions have side effects.
 	effects bool
 	// failure is the error of the row after the last returned one.
 	failure error
@@ -300,9 +302,17 @@ func (p *projectSetOp) Next() (*types.Batch, error) {
 	return p.out, p.r.Canceled()
 }
 
+// nextHasEffects reports whether computing the next row can have effects. These must wait until the reader asks for the row.
+func (p *projectSetOp) nextHasEffects() bool {
+	return p.effects && (!p.started || slices.ContainsFunc(p.funcs, func(f setFunc) bool {
+		_, lazy := f.iter.(expr.LazySet)
+		return lazy
+	}))
+}
+
 // fill appends the next rows to p.out.
 func (p *projectSetOp) fill() error {
-	for !p.out.Full() && !(p.effects && p.out.N > 0) {
+	for !p.out.Full() && (p.out.N == 0 || !p.nextHasEffects()) {
 		if p.b == nil {
 			b, err := p.in.Next()
 			if b == nil || err != nil {
