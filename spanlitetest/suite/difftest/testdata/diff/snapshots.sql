@@ -153,3 +153,12 @@ declare c cursor for select matches(1);
 create index on scratch (v);
 fetch c;
 rollback;
+
+-- WHERE CURRENT OF checks its cursor also if the table is empty.
+create table emptied (id int primary key);
+analyze emptied;
+begin;
+declare c cursor for select * from emptied for update;
+fetch c;
+delete from emptied where current of c;
+rollback;
