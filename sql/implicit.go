@@ -118,22 +118,17 @@ func (s *Session) Sync() (status byte, err error) {
 }
 
 // BeforePause starts the bound queries, because the client may pause after Flush or Sync. They must not see the commits of that pause.
+// It begins no transaction, because the next statement may have to run alone, as VACUUM does.
 func (s *Session) BeforePause() {
-	var first *portal
-	s.portals.each(func(p *portal) {
-		// Outside of a transaction, the next Bind may replace the unnamed portal by a statement that must run alone, such as VACUUM.
-		if p.awaitsSnapshot() && (p.name != "" || s.state.Txn.Block != session.BlockNone) {
-			first = p
-		}
-	})
-	if first == nil {
+	bound := false
+	s.portals.each(func(p *portal) { bound = bound || p.awaitsSnapshot() })
+	if !bound || s.state.Txn.Block == session.BlockNone {
 		return
 	}
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
 	defer s.state.DropTimeout()
 	s.retrier.pipeline.reset()
-	s.block.enterImplicit(first.stmt.AST)
 	s.portals.startBound(nil)
 }
 

@@ -572,7 +572,7 @@ func (ps *portals) startBound(running *portal) {
 	}
 	ps.each(func(p *portal) {
 		if p != running && p.awaitsSnapshot() {
-			t.Statements++
+			t.StartedBound = true
 			p.startErr = ps.start(p)
 		}
 	})

@@ -70,9 +70,11 @@ type Txn struct {
 	Deferred write.Deferred
 	// Changes contains the numbers of written rows.
 	Changes stats.Changes
-	// Statements is the number of statements that have finished or are suspended. After the first one, the client has received results,
-	// so the server cannot restart the transaction without telling the client.
+	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
+	// restart the transaction without telling the client.
 	Statements int
+	// StartedBound means that a bound query has taken its snapshot before its Execute. A restart would invalidate this snapshot.
+	StartedBound bool
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
 	LastDefinition uint32
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
@@ -278,7 +280,7 @@ func (s *State) CheckWritablePlan(p *plan.Physical, st ast.Statement) error {
 // IsFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
 // transaction.
 func (s *State) IsFirst() bool {
-	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0
+	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.StartedBound
 }
 
 // TransactionID returns the ID of the session's transaction, or zero if there is none.
@@ -321,7 +323,7 @@ func (s *State) ResetTxn() {
 	t.Block, t.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
-	t.Numbers, t.LastDefinition = TxnNumbers{}, 0
+	t.Numbers, t.LastDefinition, t.StartedBound = TxnNumbers{}, 0, false
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.MayPrecede.Store(false)
