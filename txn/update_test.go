@@ -55,7 +55,7 @@ func TestUpdatesAndViews(t *testing.T) {
 			case op == 7:
 				marks = append(marks, mark{savepoint: tx.Savepoint(), rows: maps.Clone(rows)})
 			case op == 8:
-				marks = append(marks, mark{view: new(tx.At(txn.Snapshot{Writes: tx.Mark()})), rows: maps.Clone(rows)})
+				marks = append(marks, mark{view: new(tx.At(frozen(tx))), rows: maps.Clone(rows)})
 			case i == len(marks):
 			case op == 9 && marks[i].view == nil:
 				require.NoError(t, tx.RollbackTo(ctx, marks[i].savepoint))
@@ -110,7 +110,7 @@ func TestViewKeepsSnapshot(t *testing.T) {
 	c.put("a", "1")
 	tx := c.db.Begin(committed)
 	defer tx.Close()
-	v := new(tx.At(txn.Snapshot{Writes: tx.Mark()}))
+	v := new(tx.At(frozen(tx)))
 	c.put("a", "2", "b", "3")
 	tx.StepStatement()
 	require.Equal(t, "a=1 ", viewed(t, v))
@@ -130,4 +130,11 @@ func TestIntentDoesNotGrow(t *testing.T) {
 		require.NoError(t, tx.Put(t.Context(), key("a"), make([]byte, 1<<20)))
 	}
 	require.NoError(t, tx.Commit(t.Context()))
+}
+
+// frozen returns the snapshot that a cursor would keep.
+func frozen(tx *txn.Txn) txn.Snapshot {
+	s := tx.Frozen()
+	s.Writes = tx.Mark()
+	return s
 }
