@@ -150,6 +150,8 @@ type runner struct {
 	server  string
 	conns   map[string]*client
 	current *client
+	// monitor shows who waits. It is nil before the first async statement.
+	monitor *pgconn.PgConn
 	// settings has the SET statements for each connection.
 	settings string
 }
@@ -197,6 +199,9 @@ func runFile(t *testing.T, config func(string) *pgconn.Config, path, database st
 		for _, c := range r.conns {
 			c.conn.Close(context.WithoutCancel(ctx))
 		}
+		if r.monitor != nil {
+			r.monitor.Close(context.WithoutCancel(ctx))
+		}
 		_, err := admin.Exec(context.WithoutCancel(ctx), "drop database logic_"+database+" with (force)").ReadAll()
 		require.NoError(t, err)
 	}()
@@ -239,8 +244,9 @@ func (r *runner) run(d *directive, path string) {
 	case "statement":
 		if d.async {
 			c.pending = make(chan answer, 1)
+			pid := c.conn.PID()
 			go func() { c.pending <- r.execute(c, d.sql) }()
-			r.awaitBlocked(c)
+			r.awaitBlocked(c, pid)
 			return
 		}
 		r.check(d, r.execute(c, d.sql), where)
@@ -280,18 +286,33 @@ func (r *runner) run(d *directive, path string) {
 	}
 }
 
-// blockTime is how long an async statement may take to reach the lock for which it should wait. The runner cannot see whether
-// the statement waits, so this is an estimate. If it is too short, the test fails.
-const blockTime = 150 * time.Millisecond
+// The runner looks at an async statement every blockTime. It goes on after blockLooks, because pg_blocking_pids does not show all waits.
+const (
+	blockTime  = 150 * time.Millisecond
+	blockLooks = 10
+)
 
-// awaitBlocked waits until an async statement has ended or should be waiting.
-func (r *runner) awaitBlocked(c *client) {
-	timer := time.NewTimer(blockTime)
-	defer timer.Stop()
-	select {
-	case a := <-c.pending:
-		c.pending <- a
-	case <-timer.C:
+// awaitBlocked waits until an async statement has ended, or waits for another session.
+func (r *runner) awaitBlocked(c *client, pid uint32) {
+	if r.monitor == nil {
+		var err error
+		r.monitor, err = pgconn.ConnectConfig(r.ctx, r.config())
+		require.NoError(r.t, err)
+	}
+	look := time.NewTicker(blockTime)
+	defer look.Stop()
+	for range blockLooks {
+		select {
+		case a := <-c.pending:
+			c.pending <- a
+			return
+		case <-look.C:
+		}
+		result := r.monitor.ExecParams(r.ctx, fmt.Sprintf("select from unnest(pg_blocking_pids(%d))", pid), nil, nil, nil, nil).Read()
+		require.NoError(r.t, result.Err)
+		if result.CommandTag.RowsAffected() > 0 {
+			return
+		}
 	}
 }
 
