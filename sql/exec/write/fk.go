@@ -462,7 +462,9 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 	w := q.r.writer(child)
 	hits := run.NewPagedStore(q.r.State, []*types.T{types.Bytea, types.Bytea}) // keys and encoded rows
 	defer hits.Reset()
-	err := q.eachReference(a.w.Table, child.Table, fk, values, kv.LockUpdate, 0, hits.Reset, func(key, value []byte) error {
+	event := a.event(action)
+	keysChange := event == catalog.TriggerDelete || slices.ContainsFunc(fk.Columns, child.Table.InKey)
+	err := q.eachReference(a.w.Table, child.Table, fk, values, lockFor(keysChange).Strength, 0, hits.Reset, func(key, value []byte) error {
 		return hits.AddRow(types.Row{types.NewBytes(key), types.NewBytes(value)})
 	})
 	if err != nil {
@@ -474,7 +476,6 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 		*active = append(*active, &plan.Physical{Tables: tables, Uses: slices.Repeat([]catalog.UseMode{catalog.UseWrite}, len(tables))})
 		defer func() { *active = (*active)[:len(*active)-1] }()
 	}
-	event := a.event(action)
 	top, topKey := declared(child.Related, child.Table, fk)
 	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), since: q.r.Txn.Meta().Seq, readAt: q.r.ForeignWrites()}
 	if len(top.Triggers) > 0 {
@@ -487,7 +488,7 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 		return &target{w: w}, err
 	}
 	for i := 0; i < hits.Len() && err == nil; i++ {
-		c := change{from: p.root, key: hits.Get(i, 0).Bytes(), keysLocked: true}
+		c := change{from: p.root, key: hits.Get(i, 0).Bytes(), keysLocked: keysChange}
 		if err = c.setOld(make(types.Row, len(w.t.Columns)), hits.Get(i, 1).Bytes()); err == nil && event == catalog.TriggerUpdate {
 			c.to, c.row = p.root, slices.Clone(c.old)
 			err = q.newValues(a, child, fk, action, c.row)

@@ -93,6 +93,10 @@ func (b *binder) currentOf(e *ast.CurrentOf) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
+		if call, ok := row.(*expr.Call); ok && ord == plan.CtidOrd {
+			call.Fn = new(*call.Fn) // a direct call of the function is an ordinary condition
+			call.Fn.FindsCursorRow = true
+		}
 		return b.pc.Registry.Compare(b.s, "=", b.md.Ref(b.hidden(rel, ord)), row)
 	}
 	x, err := is(plan.CtidOrd, "spanlite_current_of")

@@ -108,7 +108,7 @@ func equatesColumn(cond expr.Expr, column plan.ColID) bool {
 func isCurrentOf(e expr.Expr) (found bool) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		call, ok := e.(*expr.Call)
-		found = found || ok && call.Fn.Name == "spanlite_current_of"
+		found = found || ok && call.Fn.FindsCursorRow
 		return !found
 	})
 	return found
