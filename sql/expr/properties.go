@@ -41,8 +41,6 @@ type Properties struct {
 	// SetsSequence says that the function changes the values that a session has last taken from sequences. ReadsSequence says that
 	// it returns such a value, and does nothing else.
 	SetsSequence, ReadsSequence bool
-	// FindsCursorRow says that the function returns the ctid for WHERE CURRENT OF.
-	FindsCursorRow bool
 	// SettingsOnly says that the stable function depends only on types.Settings. These are sent with an expression, so another node
 	// can evaluate the function.
 	SettingsOnly bool

@@ -56,6 +56,8 @@ const (
 	AsksSession
 	// NeedsGateway marks a function that needs the very session or node of the client.
 	NeedsGateway
+	// FindsCursorRow marks the call that returns the ctid for WHERE CURRENT OF.
+	FindsCursorRow
 
 	// MayFail says that some inputs cause an error. Limits on the size of values do not count.
 	MayFail

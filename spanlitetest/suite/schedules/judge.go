@@ -201,8 +201,8 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 			return true // REPEATABLE READ waits before it fails
 		case s.waits() && s.lock == "ShareLock" && (!expected.waits() || slices.Contains(misdirected(w, g), session)):
 			return true // a new key waits for a statement that has locked its row, but has not changed it
-		case s.waits() && expected.code == uniqueViolation:
-			return true // the keys of a row are checked together
+		case (s.waits() || g.deadlocked()) && expected.code == uniqueViolation:
+			return true // the keys of a row are checked together, and this wait can close a cycle
 		case s.code == deadlockDetected && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps)):
 			return true
 		}

@@ -95,7 +95,7 @@ func (b *binder) currentOf(e *ast.CurrentOf) (expr.Expr, error) {
 		}
 		if call, ok := row.(*expr.Call); ok && ord == plan.CtidOrd {
 			call.Fn = new(*call.Fn) // a direct call of the function is an ordinary condition
-			call.Fn.FindsCursorRow = true
+			call.Fn.Calls |= expr.FindsCursorRow
 		}
 		return b.pc.Registry.Compare(b.s, "=", b.md.Ref(b.hidden(rel, ord)), row)
 	}

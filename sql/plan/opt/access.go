@@ -381,7 +381,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 	if p := o.indexes.matchCtid(t, ss); p != nil {
 		p.rows = p.points
 		p.cost = costLookup + (p.points-1)*costLookup*0.8 + p.rows*costCond*float64(len(conds)-1)
-		if slices.ContainsFunc(conds, isCurrentOf) {
+		if slices.ContainsFunc(conds, expr.FindsCursorRow.In) {
 			return []*path{p} // other paths would not check the cursor if the table is empty
 		}
 		out = append(out, p)

@@ -83,7 +83,7 @@ func equatesColumn(cond expr.Expr, column plan.ColID) bool {
 	var operands []expr.Expr
 	switch e := cond.(type) {
 	case *expr.Call:
-		if e.Op != nil && e.Op.Compare == expr.CmpEQ && !slices.ContainsFunc(e.Args, isCurrentOf) {
+		if e.Op != nil && e.Op.Compare == expr.CmpEQ && !slices.ContainsFunc(e.Args, expr.FindsCursorRow.In) {
 			operands = e.Args
 		}
 	case *expr.ScalarArray:
@@ -103,15 +103,6 @@ func equatesColumn(cond expr.Expr, column plan.ColID) bool {
 		ref, ok := x.(*expr.ColumnRef)
 		return ok && plan.ColID(ref.Ordinal) == column
 	})
-}
-
-func isCurrentOf(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		call, ok := e.(*expr.Call)
-		found = found || ok && call.Fn.FindsCursorRow
-		return !found
-	})
-	return found
 }
 
 // whole reports whether a scan returns every row that it reads, and reads only table rows rather than index entries.
