@@ -94,6 +94,8 @@ type heldLock struct {
 	// session is the number of acquisitions that last until they are unlocked. txn is the number of those that last until the end
 	// of the transaction.
 	session, txn int
+	// sharedAt is the holder's sequence number before an exclusive lock has strengthened a shared one, or 0.
+	sharedAt uint32
 }
 
 // holder is a transaction that holds advisory locks.
@@ -195,8 +197,9 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 		strength = kv.LockKeyShare
 	}
 	var h *holder
+	var sharedAt uint32
 	if other != nil {
-		h = other.holder
+		h, sharedAt = other.holder, other.holder.Meta().Seq
 	} else {
 		h = ls.openHolder()
 		h.locks++
@@ -210,7 +213,7 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 		token, ok, err = ls.noteGrant(ctx, h.Txn, key, mode, try)
 	}
 	if ok && err == nil {
-		return &heldLock{holder: h, token: token}, nil
+		return &heldLock{holder: h, token: token, sharedAt: sharedAt}, nil
 	}
 	if other == nil {
 		h.locks--
@@ -481,9 +484,11 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 	delete(ls.held[mode], key)
 	ls.mu.Unlock()
 	ls.state.Memory.Retained.Shrink(lockBytes)
-	// If the session still has the lock in the other mode, the key stays locked with its present strength.
+	// If the session still has the lock in the other mode, the key stays locked. It becomes shared again if it was shared first.
 	if ls.held[1-mode][key] == nil {
 		held.holder.locks--
 		held.holder.dropped = append(held.holder.dropped, key.encode(ls.state.Database))
+	} else if held.sharedAt != 0 {
+		_ = held.holder.Downgrade(ls.state.Ctx, key.encode(ls.state.Database), held.sharedAt) // otherwise it stays exclusive
 	}
 }

@@ -195,14 +195,16 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 		return false
 	}
 	w, g := &want.frames[last], &got.frames[last]
+	// An extra wait can close a cycle, whose victim is arbitrary.
+	deadlock := slices.ContainsFunc(g.states[:], func(s state) bool { return s.code == deadlockDetected })
 	for session, s := range g.states {
 		switch expected := w.states[session]; {
-		case s.waits() && expected.code == serializationFailure:
+		case (s.waits() || deadlock) && expected.code == serializationFailure:
 			return true // REPEATABLE READ waits before it fails
 		case s.waits() && s.lock == "ShareLock" && (!expected.waits() || slices.Contains(misdirected(w, g), session)):
 			return true // a new key waits for a statement that has locked its row, but has not changed it
-		case (s.waits() || g.deadlocked()) && expected.code == uniqueViolation:
-			return true // the keys of a row are checked together, and this wait can close a cycle
+		case (s.waits() || deadlock) && expected.code == uniqueViolation:
+			return true // the keys of a row are checked together
 		case s.code == deadlockDetected && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps)):
 			return true
 		}
