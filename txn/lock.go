@@ -153,16 +153,9 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 	return t.db.cfg.Sender.Send(ctx, b)
 }
 
-// Downgrade returns the lock on a key to the strength that it had at the sequence number seq. The transaction must not have written the key.
-func (t *Txn) Downgrade(ctx context.Context, key keys.Key, seq uint32) error {
-	if t.status != statusOpen {
-		return ErrFinished
-	}
-	return t.unlockKeys(ctx, [][]byte{key}, seq)
-}
-
-// unlockKeys releases the locks on keys that were taken after seq.
-func (t *Txn) unlockKeys(ctx context.Context, ks [][]byte, seq uint32) error {
+// UnlockKeysSince releases the locks on keys that were taken after seq. A key keeps the weaker lock that it had before. The transaction must be
+// open, and must not have written the keys since.
+func (t *Txn) UnlockKeysSince(ctx context.Context, ks [][]byte, seq uint32) error {
 	if len(ks) == 0 || t.meta.Seq == seq {
 		return nil
 	}

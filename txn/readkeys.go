@@ -91,7 +91,7 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 			absent, k.Locked = append(absent, k.Key), false
 		}
 	}
-	if err := t.unlockKeys(ctx, absent, before); err != nil || !ended || lock.Wait == kv.WaitSkipLocked {
+	if err := t.UnlockKeysSince(ctx, absent, before); err != nil || !ended || lock.Wait == kv.WaitSkipLocked {
 		return err
 	}
 	return r.followRows(ctx, reads)
@@ -393,7 +393,7 @@ func (r *reading) awaitPresent(ctx context.Context, reads []Read, before uint32,
 		for i := range reads {
 			ks[i] = reads[i].Key
 		}
-		if err := r.t.unlockKeys(ctx, ks, before); err != nil {
+		if err := r.t.UnlockKeysSince(ctx, ks, before); err != nil {
 			return err
 		}
 	}

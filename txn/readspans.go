@@ -349,7 +349,7 @@ func (r *reading) lockRowsOfSnapshot(ctx context.Context, p *Page, op *kv.Op, ha
 	for key := range surplus {
 		ks = append(ks, []byte(key))
 	}
-	return t.unlockKeys(ctx, ks, seq)
+	return t.UnlockKeysSince(ctx, ks, seq)
 }
 
 // takeRows appends the stored rows to the page, merged with the buffered writes.

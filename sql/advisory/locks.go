@@ -488,7 +488,7 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 	if ls.held[1-mode][key] == nil {
 		held.holder.locks--
 		held.holder.dropped = append(held.holder.dropped, key.encode(ls.state.Database))
-	} else if held.sharedAt != 0 {
-		_ = held.holder.Downgrade(ls.state.Ctx, key.encode(ls.state.Database), held.sharedAt) // otherwise it stays exclusive
+	} else if held.sharedAt != 0 && held.holder.Open() {
+		_ = held.holder.UnlockKeysSince(ls.state.Ctx, [][]byte{key.encode(ls.state.Database)}, held.sharedAt) // otherwise it stays exclusive
 	}
 }
