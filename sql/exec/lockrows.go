@@ -178,7 +178,11 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		case err != nil:
 			return err
 		case changed && !l.n.ForChange:
-			h.gone = true // unless another transaction has moved the row away before this change
+			if moved, err := l.hasMoved(v.Bytes[h.at]); err != nil {
+				return err
+			} else if !moved { // otherwise the change belongs to another row
+				continue
+			}
 		case changed && l.r.writes.ForeignWrites() == 0:
 			continue
 		case changed:
@@ -220,6 +224,13 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	})
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool { return h.gone })
 	return err
+}
+
+// hasMoved reports whether another transaction has moved a row away from a key that this one has written since. It takes the weakest lock.
+func (l *lockRowsOp) hasMoved(key []byte) (moved bool, err error) {
+	ks, lock := [][]byte{bytes.Clone(key)}, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true, Since: l.snapshot}
+	err = l.r.AtSnapshot().GetFollowing(l.r.Ctx, ks, lock, l.r.AcceptMovedRow, func(int, []byte, hlc.Timestamp) error { return nil })
+	return !bytes.Equal(ks[0], key), err
 }
 
 // follow notes that another transaction has moved a held row to a new key. The row is gone if this transaction has changed it there.
