@@ -106,7 +106,7 @@ func TestCrashFlippedByte(t *testing.T) {
 	schema(t, c)
 	l := startLoad(c, 8, 0)
 	l.awaitInserts(1000)
-	l.stop()
+	l.drain()
 	want, err := contents(p, "SELECT worker, seq FROM rows WHERE note <> ''")
 	require.NoError(t, err)
 	require.NotEmpty(t, want)
