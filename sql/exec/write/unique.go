@@ -87,12 +87,16 @@ func (c *change) needsKeyLock() bool {
 	return c.event() == catalog.TriggerUpdate && !c.keysLocked && (c.moves() || !identicalIn(c.to.w.keyOrds, c.old, c.row))
 }
 
+// setsKey reports whether assignments name a column of a key of t, whatever their values are.
+func setsKey(t *catalog.Table, set []plan.Computed) bool {
+	return slices.ContainsFunc(set, func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) })
+}
+
 // lockForTriggers locks a row FOR UPDATE if it has BEFORE triggers and the statement sets one of its keys, as PostgreSQL does. The triggers
 // then see all references to the row, and no new ones can appear.
 func (c *change) lockForTriggers() error {
 	t := c.from.w.t
-	isKey := func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) }
-	if c.keysLocked || c.key == nil || !firesBeforeRows(t, catalog.TriggerUpdate) || !slices.ContainsFunc(c.from.set, isKey) {
+	if c.keysLocked || c.key == nil || !firesBeforeRows(t, catalog.TriggerUpdate) || !setsKey(t, c.from.set) {
 		return nil
 	}
 	c.keysLocked = true

@@ -182,8 +182,7 @@ func (to upsertTarget) rowLock() txn.Locking {
 	if !c.DoUpdate {
 		return lockIfAbsent
 	}
-	isKey := func(s plan.Computed) bool { return t.InKey(t.Columns[s.Ord].Num) }
-	return lockFor(slices.ContainsFunc(c.Set, isKey) || slices.ContainsFunc(to.w.plan.Generated, isKey))
+	return lockFor(setsKey(t, c.Set) || setsKey(t, to.w.plan.Generated))
 }
 
 // keyLock returns the lock for a new row's key in the unique index x. Each of these locks excludes other inserters of an absent key.
