@@ -31,10 +31,11 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 
 // runCast converts d with a result of castPlan.
 func (r *Runner) runCast(ec *expr.EvalContext, p Plan, d types.Datum) (out types.Datum, err error) {
-	unconverted := &sqlBody{casts: make([]bind.ResultCast, 1)}
-	err = r.runStatement(ec, unconverted, p, []types.Datum{d}, true, func(row types.Row) error {
-		out = row[0]
-		return nil
+	err = r.runQuery(ec, false, p, []types.Datum{d}, func(rows *source) error {
+		return rows.each(true, func(row types.Row) error {
+			out = row[0]
+			return nil
+		})
 	})
 	return out, err
 }

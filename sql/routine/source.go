@@ -66,6 +66,35 @@ func (r *source) fetch() (_ types.Row, err error) {
 	return row, r.host.EvalContext().Meter.CloneParts(row)
 }
 
+// each calls f for all rows, or only for the first one.
+func (r *source) each(onlyFirst bool, f func(types.Row) error) error {
+	if !onlyFirst {
+		r.wants(0)
+	}
+	for {
+		row, err := r.next()
+		if row == nil || err != nil {
+			return err
+		}
+		switch err := f(row); {
+		case err != nil || onlyFirst && !r.writes():
+			return err
+		case onlyFirst:
+			return r.drain()
+		}
+	}
+}
+
+// drain runs a plan to its end, and ignores its rows.
+func (r *source) drain() error {
+	r.wants(0)
+	for {
+		if batch, err := r.cursor.Next(); batch == nil || err != nil {
+			return err
+		}
+	}
+}
+
 // readAhead computes the next n rows. It computes only one if the query is pure, because the number then makes no difference.
 func (r *source) readAhead(n int) error {
 	if r.cursor == nil {

@@ -4,9 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -51,9 +49,14 @@ func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, args []types.Datum, 
 		if last == nil || err != nil {
 			return err
 		}
-		return r.asQuery(f.Volatility == 'v', last, func() error {
+		return r.runQuery(ec, f.Volatility == 'v', last, args, func(rows *source) error {
 			to.begin()
-			return r.runStatement(ec, b, last, args, to.first, func(row types.Row) error { return to.row(b.value(c.T, row)) })
+			return rows.each(to.first, func(row types.Row) (err error) {
+				if row, err = r.resultRow(rows.cursor.Eval(), b, row); err != nil {
+					return err
+				}
+				return to.row(b.value(c.T, row))
+			})
 		})
 	})
 }
@@ -114,7 +117,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, args []types.Datu
 		if i == len(b.statements)-1 && c.T.OID != types.OIDVoid && b.casts != nil {
 			return b, p, nil
 		}
-		if err := r.asQuery(f.Volatility == 'v', p, func() error { return r.runStatement(ec, b, p, args, false, nil) }); err != nil {
+		if err := r.runQuery(ec, f.Volatility == 'v', p, args, (*source).drain); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -180,44 +183,13 @@ func inputsOf(f *catalog.Function, args []types.Datum) []types.Datum {
 	return out
 }
 
-// runStatement runs one statement of a body. row may be nil.
-func (r *Runner) runStatement(ec *expr.EvalContext, b *sqlBody, p Plan, args []types.Datum, first bool, row func(types.Row) error) error {
-	mem := r.host.Memory().NewAccount()
-	defer mem.Close()
-	ctx := r.host.ExecContext(ec, p, args, mem)
-	cursor, err := exec.Open(ec.Ctx, p.Physical(), ctx)
-	if err != nil {
-		return err
+// runQuery is like query for a statement that ends when read returns.
+func (r *Runner) runQuery(ec *expr.EvalContext, volatile bool, p Plan, params []types.Datum, read func(*source) error) error {
+	rows, err := r.query(ec, volatile, p, params, read)
+	if err == nil {
+		rows.close()
 	}
-	defer cursor.Close()
-	if !first || row == nil {
-		cursor.Wants(0)
-	}
-	for {
-		batch, err := cursor.Next()
-		if err != nil || batch == nil {
-			return err
-		}
-		if row == nil {
-			continue
-		}
-		for k := range batch.Len() {
-			out, err := r.resultRow(ctx.Eval, b, batch.ReadRow(make(types.Row, 0, len(batch.Cols)), batch.RowAt(k)))
-			if err != nil {
-				return err
-			}
-			if err := row(out); err != nil {
-				return err
-			}
-			if first {
-				if p.Physical().Kind == plan.KindSelect {
-					return nil
-				}
-				row = nil // a statement that writes must run to completion
-				break
-			}
-		}
-	}
+	return err
 }
 
 // resultRow converts a row of the last statement to the types of the function's result. It reuses the memory of in.
@@ -239,9 +211,6 @@ func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, in types.Row) (type
 			return nil, err
 		}
 		out[c] = d
-	}
-	if err := ec.Meter.CloneParts(out); err != nil {
-		return nil, err
 	}
 	return out, nil
 }
