@@ -335,11 +335,26 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 	if ps.compiled == nil {
 		return s.utility(&portal{stmt: ps.stmt, text: ps.text, ps: p.ps, formats: p.formats})
 	}
-	args, err := s.prepared.arguments(ps, st)
-	if err != nil {
+	inner, run := &portal{stmt: ps.stmt, ps: ps}, s.runAnywhere
+	// As in PostgreSQL, a query does not see what happens while the functions in its arguments run.
+	if q := ps.compiled.Plan; q.UsesSnapshot() && !q.Writes() && query.AsOfQuery(ps.stmt.AST) == nil && callsFunction(st.Args) {
+		t := s.state.EnsureTxn()
+		if err := s.state.TakeSnapshot(&plan.Physical{}, 0, 0); err != nil {
+			return session.Tag{}, err
+		}
+		at, err := t.Keep(s.state.Ctx)
+		if err != nil {
+			return session.Tag{}, err
+		}
+		defer at.Writes.Close()
+		run = func(p *portal, text string, sink exec.Sink) (int64, error) {
+			return s.executor.RunAt(at, p.compiled, p.params, text, sink)
+		}
+	}
+	if inner.params, err = s.prepared.arguments(ps, st); err != nil {
 		return session.Tag{}, err
 	}
-	inner := &portal{stmt: ps.stmt, ps: ps, compiled: ps.compiled, params: args}
+	inner.compiled = ps.compiled
 	if err := s.portals.enter(inner, false); err != nil {
 		return session.Tag{}, err
 	}
@@ -350,11 +365,21 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 	}
 	ps.executions++
 	counter, start := ps.compiled.Counter(s.recorder, ps.stmt.Text), time.Now()
-	n, err := s.runAnywhere(inner, cmp.Or(ps.source, ps.text), sink)
+	n, err := run(inner, cmp.Or(ps.source, ps.text), sink)
 	if err != nil {
 		return session.Tag{}, err
 	}
 	tag := query.PlanTag(c.Plan, n, n)
 	c.Count(s.recorder, counter, tag, time.Since(start))
 	return tag, nil
+}
+
+// callsFunction reports whether one of the expressions has a function call.
+func callsFunction(list []ast.Expr) (found bool) {
+	ast.Walk(list, func(node any) bool {
+		_, call := node.(*ast.FuncCall)
+		found = found || call
+		return !found
+	})
+	return found
 }

@@ -22,9 +22,12 @@ var Registry = sync.OnceValue(func() *expr.Registry {
 	for _, f := range ofCatalog {
 		f.Calls &^= expr.NeedsGateway // an agent has the same catalog
 	}
+	ofFiles := functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files })
+	for _, f := range ofFiles {
+		f.Calls |= expr.ReadsLargeObjects
+	}
 	functions := slices.Concat(
-		ofCatalog,
-		functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files }),
+		ofCatalog, ofFiles,
 		functionsOf(advisory.Functions, func(s *Session) *advisory.Locks { return s.advisory }),
 		functionsOf(cursorFunctions, func(s *Session) *portals { return s.portals }),
 		functionsOf(walsender.Functions, senderOf), setFunctionsOf(walsender.SetFunctions, senderOf),

@@ -120,7 +120,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 	})
 	s.remote = srv.remote.NewGateway(s.remoteParts())
 	s.advisory = advisory.New(state)
-	s.files = largeobject.NewFiles(state, s.access)
+	s.files = largeobject.NewFiles(state, s.access, s.executor.InnermostMark)
 	s.notifications = srv.notify.NewSession(state, state.Database, state.Args.PID)
 	s.sender = walsender.New(state, s.planner, srv.slots, srv.journals)
 	s.prepared = &preparedStatements{state: state, recorder: s.recorder, planner: s.planner, executor: s.executor, named: map[string]*preparedStatement{}}
@@ -181,7 +181,8 @@ type scope struct {
 }
 
 func (s *Session) newScope() query.Scope {
-	return &scope{s: s, routines: *routine.NewRunner(&s.routineHost), portals: map[string]*portal{}, files: *largeobject.NewFiles(s.state, s.access)}
+	files := largeobject.NewFiles(s.state, s.access, s.executor.InnermostMark)
+	return &scope{s: s, routines: *routine.NewRunner(&s.routineHost), portals: map[string]*portal{}, files: *files}
 }
 
 func (o *scope) Swap() {

@@ -41,6 +41,12 @@ func (c *Collection) LargeObjects() LargeObjects {
 	return LargeObjects{c.db, c.txn, c.Path.Database, c}
 }
 
+// In returns the same objects, as another view of the transaction shows them.
+func (lo LargeObjects) In(txn Txn) LargeObjects {
+	lo.txn = txn
+	return lo
+}
+
 // Get returns a large object of the session's database. Without a lock, it reads the transaction's snapshot, so that the
 // object agrees with its data and with the rows that refer to it. With a lock, it reads the newest version, and nobody else can
 // change or delete the object until the transaction ends.

@@ -226,6 +226,7 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		}
 		if old, ok := old.(*Table); ok && hasSameKeys(old, t) {
 			t.rt.replacedBy = old.rt.replacedBy
+			t.noteIndexesOf(old)
 		} else if t.Persistence != 't' {
 			e.s.replaced = append(e.s.replaced, t)
 		}

@@ -26,6 +26,9 @@ type tableRuntime struct {
 	committedBy hlc.Timestamp
 	// replacedBy is set by Snapshot.DateReplaced.
 	replacedBy hlc.Timestamp
+	// lessIndexed describes the last versions that had the same rows and lacked an index, oldest first. Only their fields Primary,
+	// Indexes and ValidFrom are set.
+	lessIndexed []*Table
 	// locks are the locks on the table. All versions share them.
 	locks *tableLocks
 	// previous is the version before this one, if transactions may still use it. A change waits only for the users with which its
@@ -149,6 +152,39 @@ func (t *Table) ReadableFrom() hlc.Timestamp {
 	return max(t.ValidFrom, t.rt.committedBy, t.rt.replacedBy)
 }
 
+// lessIndexedMax is the number of new indexes of one table that a snapshot can outlive. It bounds the memory of a table whose indexes
+// are rebuilt again and again.
+const lessIndexedMax = 32
+
+// noteIndexesOf sets lessIndexed. old is the previous version, which has the same primary index.
+func (t *Table) noteIndexesOf(old *Table) {
+	known := old.rt.lessIndexed
+	if old.ValidFrom == t.ValidFrom {
+		t.rt.lessIndexed = known
+	} else if slices.ContainsFunc(t.Indexes, func(ix Index) bool { return isNewIndex(&ix, old.Indexes) }) {
+		known = slices.Clip(known[max(len(known)-lessIndexedMax+1, 0):])
+		t.rt.lessIndexed = append(known, &Table{Primary: old.Primary, Indexes: old.Indexes, ValidFrom: old.ReadableFrom()})
+	}
+}
+
+// isNewIndex reports whether queries can read ix, but not with the indexes of an earlier version.
+func isNewIndex(ix *Index, earlier []Index) bool {
+	return ix.State.Readable() && !slices.ContainsFunc(earlier, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() })
+}
+
+// WithIndexesAt returns t without the indexes whose entries a snapshot at ts lacks. It returns t itself if there are none, or if the
+// snapshot lacks the rows too. t may be nil.
+func (t *Table) WithIndexesAt(ts hlc.Timestamp) *Table {
+	if t != nil && t.rt != nil && t.ReadableFrom() > ts && t.rt.replacedBy <= ts {
+		for _, earlier := range slices.Backward(t.rt.lessIndexed) {
+			if earlier.ValidFrom <= ts {
+				return t.WithIndexesOf(earlier)
+			}
+		}
+	}
+	return t
+}
+
 // outdated reports whether a transaction that keeps its snapshot reads a version that has been replaced since.
 func (l *Locks) outdated(u tableUse) bool {
 	return u.mode >= UseRead && u.t.Superseded() && l.meta().Isolation != kv.ReadCommitted
@@ -195,8 +231,7 @@ func (t *Table) WithIndexesOf(earlier *Table) *Table {
 	seen.standFor(t, validFrom)
 	seen.Indexes = slices.Clone(t.Indexes)
 	for i := range seen.Indexes {
-		ix := &seen.Indexes[i]
-		if ix.State.Readable() && !slices.ContainsFunc(old, func(was Index) bool { return was.ID == ix.ID && was.State.Readable() }) {
+		if ix := &seen.Indexes[i]; isNewIndex(ix, old) {
 			ix.State = IndexValidating
 		}
 	}

@@ -46,6 +46,8 @@ const (
 	MayWrite
 	// ReadsSnapshot marks a stable function that runs queries. These must not see the writes of the calling statement.
 	ReadsSnapshot
+	// ReadsLargeObjects marks a function that may read a large object at the snapshot of its query.
+	ReadsLargeObjects
 	// CallsUserCode marks a user-defined function, or a function that runs the text of a query.
 	CallsUserCode
 	// ChecksDomain marks a test of the constraints of a domain, which may call any function.

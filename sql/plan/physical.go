@@ -664,7 +664,9 @@ func (p *Physical) MayCallUserCode() bool {
 }
 
 // UsesSnapshot reports whether the statement, or a function that it calls, may read at the statement's snapshot.
-func (p *Physical) UsesSnapshot() bool { return len(p.Relations) > 0 || p.MayCallUserCode() }
+func (p *Physical) UsesSnapshot() bool {
+	return len(p.Relations) > 0 || p.MayCallUserCode() || p.Traits.Any(expr.ReadsLargeObjects)
+}
 
 // ReadsTables reports whether the statement or one of its stable functions reads tables. An INSERT of constant rows does not.
 func (p *Physical) ReadsTables() bool {

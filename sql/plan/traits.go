@@ -96,7 +96,8 @@ func OwnPhysTraits(n PhysNode) (t expr.Traits) {
 // Effects returns the traits that are side effects in this statement. An expression with one of them is evaluated only for the rows that
 // are returned. A call of currval counts if the statement may change its result.
 func (p *Physical) Effects() expr.Traits {
-	return expr.HasEffects | expr.ReadsSequence.If(p.CallsMayWrite || p.Traits.Any(expr.SetsSequence))
+	return expr.HasEffects | expr.ReadsSequence.If(p.CallsMayWrite || p.Traits.Any(expr.SetsSequence)) |
+		expr.ChecksDomain.If(p.Traits.Any(expr.MayWrite)) // the volatile function may be that of a domain
 }
 
 // EffectsAbove is like Effects for expressions over the rows of input. Stable calls count too if input calls set_config.

@@ -54,6 +54,18 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(ex.Context(params, mem), c, text), sink)
 }
 
+// RunAt is like Run for a query whose snapshot is a result of txn.Txn.Keep.
+func (ex *Executor) RunAt(at txn.Snapshot, c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
+	t, mem := ex.state.Txn.KV, ex.state.Memory.NewAccount()
+	defer mem.Close()
+	x := ex.Context(params, mem)
+	if !at.Writes.Precedes(ex.state.Txn.LastDefinition) && c.validFrom <= at.Timestamp(t.Meta()) { // the plan may need newer indexes
+		defer t.LeaveCall(t.Resume(at))
+		x.Txn.At.Writes = at.Writes
+	}
+	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(x, c, text), sink)
+}
+
 // OpenOptions has the fields of exec.Context that a portal sets.
 type OpenOptions struct {
 	Shown exec.Sink
@@ -88,6 +100,9 @@ func (ex *Executor) Observed(x *exec.Context, c *Plan, text string) *exec.Contex
 func (ex *Executor) MarkForCall(stable bool) run.Call {
 	return ex.env.MarkForCall(ex.state.Txn.KV, stable)
 }
+
+// InnermostMark returns the write mark of the running query, or nil.
+func (ex *Executor) InnermostMark() txn.Mark { return ex.env.InnermostMark() }
 
 // ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
 func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }

@@ -1,6 +1,8 @@
 package query
 
 import (
+	"slices"
+
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -27,23 +29,40 @@ func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {
 func (h RoutinePlanner) PlanContext() *bind.Context {
 	coll := h.state.Catalog()
 	pc := h.planner.Context(coll, nil)
-	if mark := h.env.InnermostMark(); h.state.Stable && mark != nil && coll.HasChanges() && mark.Precedes(h.state.Txn.LastDefinition) {
-		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, withoutNewIndexes(coll)}
+	if h.state.Stable {
+		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, h.withoutNewIndexes(coll)}
 	}
 	return pc
 }
 
-// withoutNewIndexes returns a function that hides the indexes that the transaction has created. A stable function needs it after a
-// schema change, because its snapshot may lack the entries of such an index.
-func withoutNewIndexes(coll *catalog.Collection) func(*catalog.Table) *catalog.Table {
+// withoutNewIndexes returns a function that hides the indexes which are newer than the snapshot of a stable function. The snapshot
+// lacks their entries, whether this transaction or another one has created them.
+func (h RoutinePlanner) withoutNewIndexes(coll *catalog.Collection) func(*catalog.Table) *catalog.Table {
+	mark := h.env.InnermostMark()
+	definedLater := mark != nil && coll.HasChanges() && mark.Precedes(h.state.Txn.LastDefinition)
 	seen := map[*catalog.Table]*catalog.Table{nil: nil}
 	return func(t *catalog.Table) *catalog.Table {
 		if _, ok := seen[t]; !ok {
-			original, _ := coll.Original(t.ID).(*catalog.Table)
-			seen[t] = t.WithIndexesOf(original)
+			if seen[t] = h.atSnapshot(t); definedLater {
+				original, _ := coll.Original(t.ID).(*catalog.Table)
+				seen[t] = t.WithIndexesOf(h.atSnapshot(original))
+			}
 		}
 		return seen[t]
 	}
+}
+
+// atSnapshot returns a table without the indexes that other transactions have created since the active snapshot.
+func (h RoutinePlanner) atSnapshot(t *catalog.Table) *catalog.Table {
+	return t.WithIndexesAt(h.state.Txn.KV.ReadTimestamp())
+}
+
+// hidesIndexes reports whether a table of a plan has an index that the running function must not use.
+func (h RoutinePlanner) hidesIndexes(c *Plan) bool {
+	return h.state.Stable && slices.ContainsFunc(c.Plan.Tables, func(t *catalog.Table) bool {
+		present := h.state.Catalog().Table(t.ID)
+		return h.atSnapshot(present) != present
+	})
 }
 
 // Plan implements routine.Planner.
@@ -55,6 +74,7 @@ func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement, text string) (r
 	if !ast.IsTree(text) {
 		c.source = text
 	}
+	c.private = c.private || h.hidesIndexes(c)
 	return c, nil
 }
 
@@ -74,7 +94,7 @@ func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, st ast.Stat
 		}
 		c, err := h.planner.Optimize(h.state.Catalog(), pc, st)
 		if err == nil {
-			c.source = generic.source
+			c.source, c.private = generic.source, c.private || h.hidesIndexes(c)
 		}
 		return c, err
 	})
@@ -89,6 +109,9 @@ func (h RoutinePlanner) PlanKey() string { return h.planner.pathKey() }
 
 // Use implements routine.Planner.
 func (h RoutinePlanner) Use(p routine.Plan) (ok bool, err error) {
+	if h.state.Stable && slices.ContainsFunc(p.Physical().Tables, func(t *catalog.Table) bool { return h.atSnapshot(t) != t }) {
+		return false, nil // the plan was made for a later snapshot
+	}
 	return h.state.Txn.Catalog.UseAs(h.state.Ctx, p.Physical().Uses, p.Physical().Tables)
 }
 

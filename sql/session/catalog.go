@@ -159,13 +159,19 @@ func (t CatalogTxn) mayReplace(ctx context.Context, key []byte) error {
 }
 
 // AtSnapshot implements catalog.Txn.
-func (t CatalogTxn) AtSnapshot() catalog.Txn { return snapshotTxn{CatalogTxn: t} }
+func (t CatalogTxn) AtSnapshot() catalog.Txn { return t.Fixed(txn.Snapshot{}) }
+
+// Fixed returns a view of the transaction whose reads all use one snapshot.
+func (t CatalogTxn) Fixed(at txn.Snapshot) catalog.Txn { return snapshotTxn{t, at} }
 
 // snapshotTxn is a CatalogTxn that reads at one snapshot.
 type snapshotTxn struct {
 	CatalogTxn
 	at txn.Snapshot
 }
+
+// AtSnapshot implements catalog.Txn.
+func (t snapshotTxn) AtSnapshot() catalog.Txn { return t }
 
 // Get implements catalog.Txn.
 func (t snapshotTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {

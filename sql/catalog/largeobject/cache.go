@@ -55,7 +55,7 @@ func (c *Cache) continued(o *Object, offset int64) *window {
 		return nil
 	}
 	w := c.windows[i]
-	if w.next < 0 || offset < w.start || offset >= w.start+int64(len(w.data)) || o.at.Writes == nil && offset != w.next {
+	if w.next < 0 || offset < w.start || offset >= w.start+int64(len(w.data)) || !o.frozen && offset != w.next {
 		return nil
 	}
 	return c.use(i)
@@ -92,8 +92,8 @@ func (c *Cache) forget(stale func(*window) bool) {
 
 // changed discards the windows that a write to an object may change.
 func (c *Cache) changed(id catalog.ID) {
-	c.forget(func(w *window) bool { return w.reader.at.Writes == nil && w.reader.desc.ID == id })
+	c.forget(func(w *window) bool { return !w.reader.frozen && w.reader.desc.ID == id })
 }
 
 // RolledBack discards the windows that a rollback to a savepoint may change.
-func (c *Cache) RolledBack() { c.forget(func(w *window) bool { return w.reader.at.Writes == nil }) }
+func (c *Cache) RolledBack() { c.forget(func(w *window) bool { return !w.reader.frozen }) }

@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session/access"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // This file implements the functions for large objects. lo_open returns a descriptor, which is valid until the transaction ends.
@@ -34,6 +35,8 @@ type Time int64
 type Files struct {
 	state  *session.State
 	access *access.Checker
+	// mark returns the write mark of the running query, or nil if it has none.
+	mark func() txn.Mark
 	// list has the open objects. The index is the descriptor. Closed ones are nil.
 	list []*file
 	// closed is the last time at which the client has closed a descriptor.
@@ -44,12 +47,12 @@ type Files struct {
 }
 
 // NewFiles returns the large objects of a session.
-func NewFiles(s *session.State, checker *access.Checker) *Files {
-	return &Files{state: s, access: checker}
+func NewFiles(s *session.State, checker *access.Checker, mark func() txn.Mark) *Files {
+	return &Files{state: s, access: checker, mark: mark}
 }
 
 // Reset is called at the end of a transaction. It forgets all descriptors.
-func (fs *Files) Reset() { *fs = Files{state: fs.state, access: fs.access} }
+func (fs *Files) Reset() { *fs = Files{state: fs.state, access: fs.access, mark: fs.mark} }
 
 // Now returns the present time.
 func (fs *Files) Now() Time { return fs.now }
@@ -248,7 +251,12 @@ func (fs *Files) openLargeObject(id catalog.ID, writes bool) (*file, error) {
 		}
 		lock, need = kv.LockKeyShare, catalog.PrivSelect|catalog.PrivUpdate
 	}
-	o, err := fs.state.Txn.Catalog.LargeObjects().Get(fs.state.Ctx, id, lock)
+	objects, at := fs.state.Txn.Catalog.LargeObjects(), txn.Snapshot{}
+	if !writes {
+		at.Writes = fs.mark()
+		objects = objects.In(session.CatalogTxn{Txn: fs.state.Txn.KV}.Fixed(at))
+	}
+	o, err := objects.Get(fs.state.Ctx, id, lock)
 	if err != nil {
 		return nil, err
 	}
@@ -259,7 +267,9 @@ func (fs *Files) openLargeObject(id catalog.ID, writes bool) (*file, error) {
 	if !fs.access.ThenAndNow(fs.state.Txn.Catalog, fs.state.UserID, o, now, access.Holds(fs.state.UserID, need)) && !fs.state.Vars.OpenLargeObjects {
 		return nil, catalog.PermissionDenied(o)
 	}
-	return &file{Object: Open(fs.state.Txn.KV, &fs.cache, o), writes: writes, savepoints: len(fs.state.Txn.Savepoints)}, nil
+	f := &file{Object: Open(fs.state.Txn.KV, &fs.cache, o), writes: writes, savepoints: len(fs.state.Txn.Savepoints)}
+	f.at = at
+	return f, nil
 }
 
 // unlink deletes a large object.

@@ -41,9 +41,10 @@ type Object struct {
 	desc  *catalog.LargeObject
 	txn   *txn.Txn
 	cache *Cache
-	// at is set by Freeze. size is then the size of the object in this snapshot.
-	at   txn.Snapshot
-	size int64
+	// at is the snapshot of the reads. After Freeze, the object owns its mark, and size is the size in this snapshot.
+	at     txn.Snapshot
+	frozen bool
+	size   int64
 }
 
 // Open returns an object whose reads see the snapshot of the present statement and all writes of t. All objects of a transaction
@@ -68,15 +69,19 @@ func (o *Object) Freeze(ctx context.Context) error {
 			return err
 		}
 	}
-	o.at, o.size = o.txn.Frozen(), size
-	o.at.Writes = o.txn.Mark()
+	mark := o.at.Writes
+	if o.at, o.frozen, o.size = o.txn.Frozen(), true, size; mark != nil {
+		o.at.Writes = mark.Share()
+	} else {
+		o.at.Writes = o.txn.Mark()
+	}
 	return nil
 }
 
 // Close releases the resources of the object. The end of the transaction does this, too.
 func (o *Object) Close() {
 	o.cache.forget(func(w *window) bool { return w.reader == o })
-	if o.at.Writes != nil {
+	if o.frozen {
 		o.at.Writes.Close()
 	}
 }
@@ -91,7 +96,7 @@ func (o *Object) scan(ctx context.Context, start, end []byte, opt txn.ScanOption
 
 // Size returns the number of bytes up to the end of the last page.
 func (o *Object) Size(ctx context.Context) (size int64, err error) {
-	if o.at.Writes != nil {
+	if o.frozen {
 		return o.size, nil
 	}
 	span := o.desc.DataSpan()
@@ -137,7 +142,7 @@ func (o *Object) Read(ctx context.Context, b []byte, offset int64) (n int, err e
 func (o *Object) load(ctx context.Context, w *window, offset, until int64) error {
 	w.start, w.data = offset-offset%windowBytes, w.data[:0]
 	w.next = -1 // nothing continues a read that has failed
-	if o.at.Writes != nil && offset >= o.size {
+	if o.frozen && offset >= o.size {
 		return nil
 	}
 	addPage := func(page int64, data []byte) error {

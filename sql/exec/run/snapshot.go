@@ -36,6 +36,8 @@ func (r *State) WithWrites() Txn { return r.Txn }
 func (r *State) ChooseMark(rereads bool) {
 	switch p := r.Plan; {
 	case r.mark != nil:
+	case r.Txn.At.Writes != nil: // the query has taken its snapshot before the execution
+		r.mark, r.Txn.At.Writes = r.Txn.At.Writes.Share(), nil
 	case r.Stable && r.innermostMark != nil:
 		r.mark = r.innermostMark.Share()
 	case rereads, (len(p.Relations) > 0 || p.Traits.Any(expr.ReadsSnapshot)) && p.MayCallUserCode(): // a stable function can call a volatile one

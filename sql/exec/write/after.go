@@ -2,6 +2,7 @@ package write
 
 import (
 	"math"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -182,10 +183,14 @@ func (q *constraintQueue) runChecksUpTo(turn int) error {
 			return err
 		}
 	}
-	if turn == lastTurn {
-		q.checks, q.repeated = append(q.checks, q.repeated...), nil
+	for {
+		err := q.checkReferencesUpTo(turn)
+		n := q.repeatedUpTo(turn)
+		if n == 0 || err != nil {
+			return err
+		}
+		q.checks, q.repeated = slices.Insert(q.checks, 0, q.repeated[:n]...), q.repeated[n:]
 	}
-	return q.checkReferencesUpTo(turn)
 }
 
 // checkReferencesUpTo checks the references whose turn has come. A later one that fails in the same batch stays in the queue. It is not

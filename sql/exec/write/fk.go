@@ -38,7 +38,7 @@ type constraintQueue struct {
 	// subjects counts the uniques by subject. It is nil until queuedFor needs it.
 	subjects map[string]int
 	// due is the argument of the running checkReferencesUpTo. early has the checks of its batch that have failed before their turn.
-	// repeated has the checks that run again after all actions and triggers.
+	// repeated has the checks that run again, in the order of their new turns.
 	due             int
 	early, repeated []fkCheck
 	// seen has the position in checks for the values of each check, unless there are only a few.

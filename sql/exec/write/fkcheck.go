@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sort"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -116,7 +117,7 @@ func (q *constraintQueue) missing(p *fkProbe) error {
 		q.early = append(q.early, *c)
 		return nil
 	case q.due != lastTurn && (c.moved || len(c.rowKeys) < rows || q.mayBeRewritten(c)): // the check now belongs to a later change
-		q.repeated = append(q.repeated, *c)
+		q.repeat(*c)
 		return nil
 	}
 	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name)
@@ -125,6 +126,24 @@ func (q *constraintQueue) missing(p *fkProbe) error {
 	}
 	what := "is not present in table \"" + p.ref.Name + "\"."
 	return tableError(q.r, c.table, q.r.withKey(e, c.table, c.fk.Columns, q.keyText(c.table, c.fk.Columns, c.values), what, "Key "+what), "", c.fk.Name)
+}
+
+// repeat queues a check again whose row has been written since. As in PostgreSQL, a deferred check takes the turn of the row's last
+// change, so it runs before the triggers of that change. Any other check runs last.
+func (q *constraintQueue) repeat(c fkCheck) {
+	c.turn = lastTurn
+	if events := q.r.events; q.r.late {
+		i := sort.Search(len(events), func(i int) bool { return !q.r.Txn.WroteSince(c.rowKeys[0], events[i].seq) })
+		if i < len(events) && events[i].seq > c.seq {
+			c.turn, c.seq = events[i].turn, events[i].seq
+		}
+	}
+	q.repeated = slices.Insert(q.repeated, q.repeatedUpTo(c.turn), c)
+}
+
+// repeatedUpTo returns the number of repeated checks up to a turn.
+func (q *constraintQueue) repeatedUpTo(turn int) int {
+	return sort.Search(len(q.repeated), func(i int) bool { return q.repeated[i].turn > turn })
 }
 
 // probeFor locks the referenced table of a check, and returns the probe for its values.

@@ -70,7 +70,7 @@ func callsBeforeRows(n plan.PhysNode) bool {
 		list, isList := n.Input.(*plan.PValues)
 		return isList && len(list.Rows) == 1 && !slices.ContainsFunc(n.Funcs, callsSQLFunction)
 	case *plan.PInsert, *plan.PProject, *plan.PFilter:
-		return !plan.OwnPhysTraits(n).Any(expr.MayWrite) && callsBeforeRows(n.Kids()[0])
+		return !plan.OwnPhysTraits(n).Any(expr.MayWrite|expr.ChecksDomain) && callsBeforeRows(n.Kids()[0])
 	}
 	return false
 }

@@ -54,6 +54,8 @@ type TriggerEvent struct {
 	// part is the value of Changed.parts when a trigger for the statement was queued.
 	part int
 	turn int // see after.go
+	// seq is the number of the transaction's last write when the trigger was deferred.
+	seq uint32
 	// oldXmin and newXmin are the system column xmin of the rows. They are 0 unless Triggers.Reads has asked for them.
 	oldXmin, newXmin uint32
 }
@@ -305,7 +307,7 @@ func (r *State) deferTrigger(e TriggerEvent) error {
 	} else if r.Restricted {
 		return errDeferredInRestricted()
 	}
-	e.turn = r.turn
+	e.turn, e.seq = r.turn, r.Txn.Meta().Seq
 	r.toDefer = append(r.toDefer, e)
 	return nil
 }

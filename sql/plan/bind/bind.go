@@ -272,7 +272,8 @@ func (b *binder) complete(out *plan.Logical) (err error) {
 			return err
 		}
 	}
-	out.Relations, out.Uses, out.CallsMayWrite = distinct(b.relations), b.uses, b.callsMayWrite
+	out.Relations, out.Uses = distinct(b.relations), b.uses
+	out.CallsMayWrite = b.callsMayWrite || out.Kind != plan.KindSelect && hasVolatileDomain(b.cat, b.md.Columns)
 	return nil
 }
 

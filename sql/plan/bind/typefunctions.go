@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -117,4 +118,27 @@ func (b *binder) mayUseObject(extension string, id catalog.ID) error {
 		return nil
 	}
 	return b.mayExecute(f)
+}
+
+// hasVolatileDomain reports whether the type of a column contains a domain whose CHECK calls a volatile user-defined function. Such a
+// function sees the rows that the statement has written so far, like one that the statement calls itself.
+func hasVolatileDomain(cat Relations, columns []plan.Column) bool {
+	volatile := func(d catalog.Dependency) bool {
+		f, ok := cat.ByID(d.ID).(*catalog.Function)
+		return ok && f.Volatility == 'v'
+	}
+	callsVolatile := func(t *types.T) bool {
+		if !t.IsDomain() {
+			return false
+		}
+		if d, ok := cat.ByID(catalog.ID(t.OID)).(*catalog.Type); ok && d.Domain != nil {
+			for _, k := range d.Domain.Checks {
+				if slices.ContainsFunc(k.Expr.DependsOn, volatile) {
+					return true
+				}
+			}
+		}
+		return false
+	}
+	return slices.ContainsFunc(columns, func(c plan.Column) bool { return c.T != nil && c.T.ContainsFunc(callsVolatile) })
 }

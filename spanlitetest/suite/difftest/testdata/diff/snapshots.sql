@@ -162,3 +162,51 @@ declare c cursor for select * from emptied for update;
 fetch c;
 delete from emptied where current of c;
 rollback;
+
+-- A deferred foreign key is checked before the deferred triggers of the row's last change.
+create table owner (id int primary key);
+create table owned (id int primary key, owner int references owner deferrable initially deferred, v int);
+insert into owned values (1, null, 0), (2, null, 0);
+create sequence fired;
+create function count_firing() returns trigger language plpgsql as $$ begin perform nextval('fired'); return null; end $$;
+create constraint trigger counted after update on owned initially deferred for each row execute function count_firing();
+begin;
+update owned set owner = 9 where id = 1;
+update owned set v = 1 where id = 2;
+update owned set owner = 9 where id = 1;
+update owned set v = 2 where id = 2;
+commit;
+select nextval('fired');
+
+-- A query takes its snapshot before the arguments of EXECUTE, and a write takes it afterwards.
+create table noted (v int);
+create function note(k int) returns int language plpgsql as $$ begin insert into noted values (k); return k; end $$;
+prepare counting(int) as select count(*), $1 from noted;
+execute counting(note(1));
+execute counting(note(2));
+prepare raising(int) as update noted set v = v + $1;
+execute raising(note(3));
+
+-- A cursor reads large objects at its snapshot.
+select lo_from_bytea(7001, 'old');
+begin;
+declare c cursor for select lo_get(7001) from generate_series(1, 2);
+declare d cursor for select loread(lo_open(7001, 262144), 10);
+declare e cursor for select lo_get(7002);
+select lo_put(7001, 0, 'newer'), lo_from_bytea(7002, 'later');
+fetch c;
+fetch d;
+select lo_get(7001);
+select lo_unlink(7001);
+fetch c;
+fetch e;
+rollback;
+
+-- A volatile function in the CHECK of a domain sees the earlier rows of its statement.
+create function is_unused(k int) returns bool language plpgsql as $$ begin return not exists (select from tickets where no = k); end $$;
+create domain ticket as int check (is_unused(value));
+create table tickets (no ticket);
+insert into tickets select g / 2 from generate_series(1, 3) g;
+insert into tickets select g from generate_series(1, 3) g;
+update tickets set no = 10 + no / 2;
+select * from tickets order by 1;
