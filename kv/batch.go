@@ -165,7 +165,6 @@ type Op struct {
 	Commit   bool
 	Lock     LockStrength
 	IfAbsent bool
-	Replaces bool
 	Mode     ScanMode
 	Hints
 
@@ -186,9 +185,9 @@ type Op struct {
 	// Seq is the transaction's sequence number of a write or lock. Savepoints need it for intents and locks that are already in
 	// the range.
 	Seq uint32
-	// UnlockFrom is the first sequence number whose locks an OpUnlock releases. For a write, it is the first one whose earlier values
-	// the intent need not keep.
+	// UnlockFrom is the first sequence number whose locks the operation releases.
 	UnlockFrom uint32
+	Lineage    Lineage
 
 	// Rows receives the result of a scan. The caller provides it and may reuse it. Send appends to it.
 	Rows *Rows
@@ -339,6 +338,27 @@ type GCKey struct {
 
 // Span returns the span of keys that the operation uses.
 func (o *Op) Span() keys.Span { return keys.Span{Start: o.Key, End: o.EndKey} }
+
+// Replaces reports whether a write begins a new row, because its transaction has deleted the key before.
+func (o *Op) Replaces() bool { return o.Kind == OpPut && o.Lineage.Replaced != 0 }
+
+// SpilledStrength returns the strength of the row lock for which the spilled version of a write stands.
+func (o *Op) SpilledStrength() LockStrength {
+	if o.Kind == OpDelete || o.IfAbsent || o.Replaces() {
+		return LockUpdate
+	}
+	return max(o.Lock, LockNoKeyUpdate)
+}
+
+// OwnWrites returns the result of an OpQueryWrites.
+func (o *Op) OwnWrites() OwnWrites {
+	return OwnWrites{Changed: uint32(o.Result), Replaced: uint32(o.Result >> 32), Deleted: o.Found}
+}
+
+// SetOwnWrites sets the result of an OpQueryWrites.
+func (o *Op) SetOwnWrites(w OwnWrites) {
+	o.Result, o.Found = int64(w.Changed)|int64(w.Replaced)<<32, w.Deleted
+}
 
 // OnePhaseCommit returns the EndTxn of a one-phase commit, or nil if b is another kind of batch.
 func (b *Batch) OnePhaseCommit() *EndTxn {

@@ -86,7 +86,7 @@ const (
 	opHistory  // a flag
 	opChanges  // a flag
 	opKeyList
-	opReplaces    // a flag
+	opLineage
 	opFieldsKnown = 1<<iota - 1
 )
 
@@ -255,8 +255,9 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.IfAbsent {
 		f |= opIfAbsent
 	}
-	if o.Replaces {
-		f |= opReplaces
+	if l := o.Lineage; l != (Lineage{}) {
+		f |= opLineage
+		dst = appendBool(appendU32(appendU32(dst, l.Replaced), l.Amended), l.Amendment)
 	}
 	f |= scanModes[o.Mode].bit
 	if o.Key != nil {
@@ -377,7 +378,10 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit, o.IfAbsent, o.Replaces = has(opReverse), has(opCommit), has(opIfAbsent), has(opReplaces)
+	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
+	if has(opLineage) {
+		o.Lineage = Lineage{Replaced: r.U32(), Amended: r.U32(), Amendment: r.bool()}
+	}
 	switch o.Kind {
 	case OpGet, OpScan, OpRefresh:
 		o.NoWrite, o.Commit = o.Commit, false

@@ -14,12 +14,12 @@ import (
 //	opt bytes   u8 0 for nil, or u8 1 and bytes
 //	list        u32 count, elements
 //
-//	TxnMeta, version 2 (version 1 ends before the siblings):
+//	TxnMeta, version 3:
 //	+--------+--------+----------+-----------+------------+-------------+---------------------+
 //	| ver u8 | id 16B | epoch u32| readTS u64| writeTS u64| startTS u64 | uncertaintyLimit u64|
 //	+--------+--------+--+-------+---------+-+-------+----+-------------+---------------------+
-//	| gateway u32 | seq u32| isolation u8 | anchor opt bytes | list of (from u32, to u32) |
-//	+-------------+--------+--------------+------------------+----------------------------+
+//	| gateway u32 | seq u32| isolation u8 | spilled u8 | anchor opt bytes | list of (from u32, to u32) |
+//	+-------------+--------+--------------+------------+------------------+----------------------------+
 //	| list of (id 16B) |
 //	+------------------+
 //
@@ -37,7 +37,7 @@ import (
 //	| list of (node u32, store u32, replica u32, role u8) |
 //	+-----------------------------------------------------+
 const (
-	txnMetaVersion    = 2
+	txnMetaVersion    = 3
 	txnRecordVersion  = 3
 	descriptorVersion = 1
 )
@@ -53,7 +53,7 @@ func (t *TxnMeta) Encode(dst []byte) []byte {
 	dst = appendU64(dst, uint64(t.UncertaintyLimit))
 	dst = appendU32(dst, uint32(t.GatewayNode))
 	dst = appendU32(dst, t.Seq)
-	dst = append(dst, uint8(t.Isolation))
+	dst = appendBool(append(dst, uint8(t.Isolation)), t.Spilled)
 	dst = appendOptBytes(dst, t.Anchor)
 	dst = appendU32(dst, uint32(len(t.IgnoredSeqs)))
 	for _, s := range t.IgnoredSeqs {
@@ -74,10 +74,7 @@ func (t *TxnMeta) Decode(src []byte) error {
 }
 
 func (r *WireReader) txnMeta(t *TxnMeta) {
-	version := r.U8()
-	if r.err == nil && (version == 0 || version > txnMetaVersion) {
-		r.fail(fmt.Sprintf("transaction metadata of unknown version %d", version))
-	}
+	r.Version(txnMetaVersion, "transaction metadata")
 	*t = TxnMeta{}
 	if len(r.b) < len(t.ID) {
 		r.fail("truncated")
@@ -90,6 +87,7 @@ func (r *WireReader) txnMeta(t *TxnMeta) {
 	t.GatewayNode = keys.NodeID(r.U32())
 	t.Seq = r.U32()
 	t.Isolation = Isolation(r.Enum(uint8(Serializable), "isolation level"))
+	t.Spilled = r.bool()
 	t.Anchor = r.optBytes()
 	if n := r.Count(8); n > 0 {
 		t.IgnoredSeqs = make([]SeqRange, n)
@@ -97,12 +95,10 @@ func (r *WireReader) txnMeta(t *TxnMeta) {
 			t.IgnoredSeqs[i] = SeqRange{From: r.U32(), To: r.U32()}
 		}
 	}
-	if version > 1 {
-		if n := r.Count(len(t.ID)); n > 0 {
-			t.Siblings = make([]TxnID, n)
-			for i := range t.Siblings {
-				r.b = r.b[copy(t.Siblings[i][:], r.b):]
-			}
+	if n := r.Count(len(t.ID)); n > 0 {
+		t.Siblings = make([]TxnID, n)
+		for i := range t.Siblings {
+			r.b = r.b[copy(t.Siblings[i][:], r.b):]
 		}
 	}
 }

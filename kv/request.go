@@ -48,8 +48,8 @@ const (
 	//
 	// With RefreshFrom, a one-phase commit fails with RetryLockLost unless the newest version of the key has exactly this timestamp.
 	//
-	// Replaces says that the transaction has deleted the key before this write, so the value belongs to another row than the previous
-	// version. If UnlockFrom is positive, no savepoint needs the earlier writes from this sequence number on, and the intent drops them.
+	// With Txn.Spilled, it writes a spilled version instead of an intent. This version is a lock (Op.SpilledStrength). If UnlockFrom is
+	// positive, it replaces the lock in memory.
 	OpPut
 	// OpDelete is like OpPut, but writes a tombstone.
 	OpDelete
@@ -109,6 +109,8 @@ const (
 	// OpResolveIntent resolves the intents of PushTxn from Key to EndKey (exclusive), or on Key alone. If TxnStatus is committed,
 	// they become versions at PushTxn.WriteTS. If it is pending, they move to that timestamp. Otherwise they are removed. For a
 	// pending transaction, TS is a time of the leaseholder's clock at which the transaction had not committed yet.
+	//
+	// A commit or an abort also decides all versions that PushTxn has spilled in the range.
 	OpResolveIntent
 	// OpUnlock releases the transaction's in-memory locks from Key to EndKey (exclusive), or on Key alone. If UnlockFrom is
 	// positive, it releases only locks with a sequence number of at least UnlockFrom (ROLLBACK TO SAVEPOINT). Commit says that
@@ -157,6 +159,13 @@ const (
 	// versions must not change what these see (package kv/branch). RefreshFrom is a time at which the keys had no deletions. If garbage
 	// collection has passed it, the error is a BeforeGCError.
 	OpFill
+	// OpRollBack voids the spilled versions with a sequence number in Txn.IgnoredSeqs, for ROLLBACK TO SAVEPOINT. It also works like an
+	// OpUnlock with UnlockFrom. The keys from Key to EndKey (exclusive) must include those of the versions.
+	OpRollBack
+	// OpQueryWrites describes the versions of Key that the transaction has spilled. Results: see Op.OwnWrites.
+	OpQueryWrites
+	// OpTidy rewrites or removes spilled versions of ended transactions, from Key on and before EndKey (mvcc.Tidy). Only kv/store sends it.
+	OpTidy
 
 	opKindEnd
 )
@@ -192,6 +201,9 @@ var requests = [opKindEnd]request{
 	OpWatch:         {"Watch", Unreplicated, idempotent, LatchOnDemand, DivideNever, Unordered},
 	OpNoteRead:      {"NoteRead", VerifiesRows, idempotent, LatchRead, DivideSpan, SeesRows},
 	OpFill:          {"Fill", AddsRows, idempotent, LatchWrite, DivideRows, Unordered},
+	OpRollBack:      {"RollBack", Writes, idempotent, LatchWrite, DivideSpan, Unordered},
+	OpQueryWrites:   {"QueryWrites", Unreplicated, idempotent, LatchRead, DivideKey, SeesRows},
+	OpTidy:          {"Tidy", Writes, idempotent, LatchTidy, DivideNever, Unordered},
 }
 
 // Effect says what an operation does to the state of its range.
@@ -231,6 +243,7 @@ const (
 	LatchReadRecord                      // a read latch on the record of PushTxn
 	LatchWriteRecord                     // a write latch on the record of PushTxn
 	LatchCollect                         // like LatchOnDemand, and one operation of this kind runs at a time
+	LatchTidy                            // the latches of LatchWrite and LatchCollect
 	LatchOnDemand                        // none at first; the evaluation asks for those that it needs
 )
 

@@ -1,8 +1,10 @@
 package kv
 
 import (
+	"cmp"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -58,12 +60,15 @@ type TxnMeta struct {
 	StartTS hlc.Timestamp
 	// Siblings has other transactions that cannot continue while this one waits. A session has one such transaction for each
 	// advisory lock that it has taken.
-	Siblings    []TxnID
-	Isolation   Isolation
+	Siblings  []TxnID
+	Isolation Isolation
+	// Spilled says that the writes of the transaction become spilled versions instead of intents (package mvcc). The transaction
+	// has a record then, and commits only after all its writes are durable.
+	Spilled     bool
 	GatewayNode keys.NodeID
 	// Seq is the sequence number of the last write or lock.
 	Seq uint32
-	// IgnoredSeqs has the sequence numbers of intents that ROLLBACK TO SAVEPOINT has undone.
+	// IgnoredSeqs has the sequence numbers of the stored writes that ROLLBACK TO SAVEPOINT has undone.
 	IgnoredSeqs []SeqRange
 }
 
@@ -78,6 +83,61 @@ func (t *TxnMeta) Ignored(seq uint32) bool {
 		}
 	}
 	return false
+}
+
+// Ignore adds ranges to IgnoredSeqs. It leaves the previous array unchanged.
+func (t *TxnMeta) Ignore(more ...SeqRange) {
+	if len(more) == 0 {
+		return
+	}
+	all := slices.Concat(t.IgnoredSeqs, more)
+	slices.SortFunc(all, func(a, b SeqRange) int { return cmp.Compare(a.From, b.From) })
+	t.IgnoredSeqs = all[:1]
+	for _, r := range all[1:] {
+		if last := &t.IgnoredSeqs[len(t.IgnoredSeqs)-1]; r.From <= last.To+1 {
+			last.To = max(last.To, r.To)
+		} else {
+			t.IgnoredSeqs = append(t.IgnoredSeqs, r)
+		}
+	}
+}
+
+// Lineage describes the writes of a key that a later write has overwritten in the buffer of their transaction. The zero value suits
+// an ordinary write.
+type Lineage struct {
+	// Replaced is the sequence number of the last write that has followed a deletion of the key, or 0. The value then belongs to another
+	// row than the previous version.
+	Replaced uint32
+	// Amendment says that the write only adds metadata. Amended is then the sequence number of the last other write, or 0.
+	Amended   uint32
+	Amendment bool
+}
+
+// Changed returns OwnWrites.Changed for a write with the sequence number seq.
+func (l Lineage) Changed(seq uint32) uint32 {
+	if l.Amendment {
+		return l.Amended
+	}
+	return seq
+}
+
+// OwnWrites sums up the writes of one key by one transaction. The zero value means that there are none.
+type OwnWrites struct {
+	// Changed is the sequence number of the last write that was no amendment. Replaced is as in Lineage.
+	Changed, Replaced uint32
+	// Deleted says that the last write was a deletion.
+	Deleted bool
+}
+
+// Then returns the sum of w and later writes.
+func (w OwnWrites) Then(later OwnWrites) OwnWrites {
+	if later.Changed == 0 {
+		return w
+	}
+	if w.Deleted {
+		w.Replaced = w.Changed + 1 // the exact number is unknown, but no reader has seen a row since the deletion
+	}
+	return OwnWrites{Changed: later.Changed, Replaced: max(w.Replaced, later.Replaced), Deleted: later.Deleted}
 }
 
 // String returns the transaction's id, epoch and timestamps.

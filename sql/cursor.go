@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"errors"
 	"math"
 	"slices"
 	"time"
@@ -223,11 +222,7 @@ func (c *cursor) findRow(key keys.Key) (keys.Key, error) {
 	if n := len(s.Active); n > 0 && !c.locks && s.Txn.SnapshotMoves() && changesRowsOf(s.Active[n-1], run.TableOf(key)) {
 		lock = txn.Locking{Strength: kv.LockNoKeyUpdate, Since: c.snapshot}
 	}
-	key, err := s.Txn.KV.FindRow(s.Ctx, key, c.mark, lock)
-	if errors.Is(err, txn.ErrRowUntraceable) {
-		return nil, sqlstate.Unsupported("WHERE CURRENT OF a changed row after large deletions from its table").WithHint("Name the row by its key.")
-	}
-	return key, err
+	return s.Txn.KV.FindRow(s.Ctx, key, c.mark, lock)
 }
 
 // changesRowsOf reports whether p is an UPDATE or DELETE of a table.

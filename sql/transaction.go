@@ -176,11 +176,9 @@ func (b *block) committed(wrote, wroteTemporary bool) {
 		b.recorder.LogChanges(coll)
 	}
 	b.ended(true)
-	resolution := t.Resolution()
 	t.Close()
 	b.afterCommit(coll, wrote)
 	b.state.TidyTemporary(wroteTemporary)
-	resolution.Await(b.state.Ctx)
 }
 
 // abort rolls back the open transaction. It never fails. Locks that it cannot release now are released later.

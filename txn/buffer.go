@@ -42,19 +42,12 @@ type bufferedWrite struct {
 	ifAbsent bool
 	// blind is kv.Op.Blind.
 	blind bool
-	// amendment is Write.Amend. amendedSeq is then the result of changeSeq for the write that it has replaced.
-	amendment  bool
-	amendedSeq uint32
-	// replacedSeq is the sequence number of the last write that followed a buffered deletion of the key, or 0 (kv.Op.Replaces).
-	replacedSeq uint32
+	kv.Lineage
 }
 
-// changeSeq returns the sequence number of the key's last write other than an amendment. It is 0 if that write had left the buffer.
-func (w *bufferedWrite) changeSeq() uint32 {
-	if w.amendment {
-		return w.amendedSeq
-	}
-	return w.seq
+// ownWrites describes the writes of the key since it has entered the buffer.
+func (w *bufferedWrite) ownWrites() kv.OwnWrites {
+	return kv.OwnWrites{Changed: w.Changed(w.seq), Replaced: w.Replaced, Deleted: w.key != nil && w.value == nil}
 }
 
 // undoEntry restores the previous state of a key: an earlier entry, or none. seq is the sequence number of the write that it
@@ -177,12 +170,12 @@ func (b *writeBuffer) adopt(w bufferedWrite, savepoints []uint32) {
 		b.tail = append(b.tail, w)
 	} else if old, replaced = b.treeFor(w.key).ReplaceOrInsert(w); replaced {
 		b.size -= entryOverhead + int64(len(old.key)+len(old.value))
-		replacedSeq := max(w.replacedSeq, old.replacedSeq)
+		replacedSeq := max(w.Replaced, old.Replaced)
 		if old.value == nil {
-			replacedSeq = cmp.Or(w.replacedSeq, w.seq)
+			replacedSeq = cmp.Or(w.Replaced, w.seq)
 		}
-		if old.ifAbsent || w.blind || replacedSeq != w.replacedSeq {
-			w.replacedSeq = replacedSeq
+		if old.ifAbsent || w.blind || replacedSeq != w.Replaced {
+			w.Replaced = replacedSeq
 			w.ifAbsent = w.ifAbsent || old.ifAbsent // the key has not been verified yet
 			w.blind = false                         // the writer only knows of the buffered write
 			b.tree.ReplaceOrInsert(w)
@@ -339,8 +332,7 @@ func (b *writeBuffer) fill(ops []kv.Op) {
 		size += entryOverhead + int64(len(w.key)+len(w.value))
 		op := &ops[i]
 		op.Kind, op.Key, op.Value, op.Seq, op.IfAbsent, op.Blind = kv.OpPut, w.key, w.value, w.seq, w.ifAbsent, w.blind
-		op.Replaces = w.replacedSeq != 0 && w.value != nil
-		if w.value == nil {
+		if op.Lineage = w.Lineage; w.value == nil {
 			op.Kind = kv.OpDelete
 		}
 		i++

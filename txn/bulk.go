@@ -2,8 +2,9 @@ package txn
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"sort"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -37,19 +38,28 @@ type backgroundSpill struct {
 	err     error
 }
 
-// checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none.
+// checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none. As for other claims, a key
+// must outlast the writer of its row. If it does not, checkInserted repeats the refused writes.
 func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
-	var first *kv.Op
+	var refused []kv.Op
 	for i := range ops {
-		if o := &ops[i]; o.Result&kv.Exists != 0 && (first == nil || o.Seq < first.Seq) {
-			first = o
+		if ops[i].Result&kv.Exists != 0 {
+			refused = append(refused, ops[i])
 		}
 	}
-	if first == nil {
+	if len(refused) == 0 {
 		return nil
 	}
+	r, first := t.reading(Snapshot{}), slices.MinFunc(refused, func(a, b kv.Op) int { return cmp.Compare(a.Seq, b.Seq) })
+	read := kv.Op{Key: first.Key, Seq: first.Seq}
+	if err := r.awaitRowWriter(ctx, &read, t.bulk.by); err != nil {
+		return err
+	}
+	if !read.Found {
+		writeTS, err := t.db.sendWrites(ctx, t.meta, t.opts.LockTimeout.Microseconds(), refused, false)
+		return t.applySpillResults(ctx, refused, writeTS, err)
+	}
 	// The error reveals the row, so the isolation level decides as for a locking read.
-	r := t.reading(Snapshot{})
 	if err := r.catchUp(ctx, first.TS, first.Key, false); err != nil {
 		return err
 	}
@@ -72,13 +82,13 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 	t.buf.forgetWrites()
 	// The spill may outlive the statement and its context, until the rollback.
 	ctx, cancel := context.WithCancel(context.Background())
-	s := &backgroundSpill{ops: ops, spans: spansOf(ops, len(ops)), cancel: cancel, done: make(chan struct{})}
+	s := &backgroundSpill{ops: ops, spans: indexSpans(ops), cancel: cancel, done: make(chan struct{})}
 	t.bulk.spilling = s
-	db, meta, lockTimeout, crowded := t.db, detachedMeta(&t.meta), t.opts.LockTimeout.Microseconds(), t.spilled.takeCrowded()
+	db, meta, lockTimeout, crowded := t.db, detachedMeta(&t.meta), t.opts.LockTimeout.Microseconds(), t.stored.takeCrowded()
 	go func() {
 		defer close(s.done)
 		defer cancel()
-		s.writeTS, s.err = db.layIntents(ctx, meta, lockTimeout, ops, crowded)
+		s.writeTS, s.err = db.sendWrites(ctx, meta, lockTimeout, ops, crowded)
 	}()
 	return nil
 }
@@ -86,9 +96,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 // inFlight reports whether the spill in the background may write a key that ops read.
 func (u *bulkWrites) inFlight(ops []kv.Op) bool {
 	for i := 0; u.spilling != nil && i < len(ops); i++ {
-		read, spans := ops[i].Span(), u.spilling.spans
-		at := sort.Search(len(spans), func(j int) bool { return bytes.Compare(endOf(spans[j]), read.Start) > 0 })
-		if at < len(spans) && (bytes.Compare(spans[at].Start, read.Start) <= 0 || read.Contains(spans[at].Start)) {
+		if overlapsAny(u.spilling.spans, ops[i].Span()) {
 			return true
 		}
 	}

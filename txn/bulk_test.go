@@ -232,20 +232,17 @@ func TestBulkYields(t *testing.T) {
 	}
 }
 
-// TestRowsAreLoggedOnce counts the bytes in the log for a transaction that spills, with intents that are resolved by key and by span.
+// TestRowsAreLoggedOnce counts the bytes in the log for a transaction that spills.
 func TestRowsAreLoggedOnce(t *testing.T) {
 	const rows, rowBytes = 2000, 1000
-	for _, intentsMax := range []int{10, 2 * rows} {
-		// A heartbeat during the commit would log the record again, with the keys of all intents.
-		ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 200 * rowBytes, IntentsMax: intentsMax, HeartbeatInterval: time.Hour})
-		tx := c.db.Begin(committed)
-		for n := range rows {
-			require.NoError(t, tx.Put(ctx, fmt.Appendf(keys.TablePrefix(nil, keys.FirstUserTable), "%012d", n), make([]byte, rowBytes)))
-		}
-		require.NoError(t, tx.Commit(ctx))
-		tx.Close()
-		c.db.Close() // waits for the resolution
-		require.EqualValues(t, rows, c.ranges[0].Stats().Versions)
-		require.Less(t, c.ranges[0].group.logged.Load(), int64(rows*rowBytes*12/10))
+	ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 200 * rowBytes})
+	tx := c.db.Begin(committed)
+	for n := range rows {
+		require.NoError(t, tx.Put(ctx, fmt.Appendf(keys.TablePrefix(nil, keys.FirstUserTable), "%012d", n), make([]byte, rowBytes)))
 	}
+	require.NoError(t, tx.Commit(ctx))
+	tx.Close()
+	c.db.Close() // waits for the resolution
+	require.EqualValues(t, rows, c.ranges[0].Stats().Versions)
+	require.Less(t, c.ranges[0].group.logged.Load(), int64(rows*rowBytes*12/10))
 }

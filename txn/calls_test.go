@@ -1,7 +1,6 @@
 package txn_test
 
 import (
-	"bytes"
 	"strings"
 	"testing"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -149,15 +149,15 @@ func TestFindRowAfterSpill(t *testing.T) {
 	x := c.db.Begin(committed)
 	defer x.Close()
 	mark := x.Mark()
-	find := func(k string) error {
+	find := func(k string) keys.Key {
 		found, err := x.FindRow(ctx, key(k), mark, txn.Locking{})
-		require.True(t, err != nil || bytes.Equal(found, key(k)))
-		return err
+		require.NoError(t, err)
+		return found
 	}
 	require.NoError(t, write(ctx, x, updated, strings.Repeat("x", 2000)))
-	require.NoError(t, find(updated))
+	require.Equal(t, key(updated), find(updated))
 	require.NoError(t, write(ctx, x, moved, ""))
 	require.NoError(t, write(ctx, x, moved, strings.Repeat("x", 2000)))
-	require.ErrorIs(t, find(moved), txn.ErrRowUntraceable)
-	require.NoError(t, find(kept))
+	require.Nil(t, find(moved))
+	require.Equal(t, key(kept), find(kept))
 }

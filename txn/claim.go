@@ -23,7 +23,7 @@ import (
 // An existing key is a duplicate only if it outlasts its present writer. The writer of a row locks only the row, and removes its index
 // entries when it commits. So the check of an existing entry also waits for the writer of the entry's row (awaitRowWriter).
 //
-// A bulk claim needs neither a read nor a lock: the leaseholder checks the key when it writes the intent (bulk.go).
+// A bulk claim needs neither a read nor a lock: the leaseholder checks the key when it writes the spilled version (bulk.go).
 
 // Claimant is the writer of a claim.
 type Claimant interface {

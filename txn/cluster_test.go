@@ -342,7 +342,7 @@ func (c *cluster) describeLeftovers() {
 		c.t.Logf("record %s %s intents %x in flight %d %v", &r.Txn, r.Status, r.Intents, len(r.InFlight), err)
 		return nil
 	})
-	cur := mvcc.NewCursor(c.engine)
+	cur := mvcc.NewCursor(c.engine, new(mvcc.Spills))
 	_ = mvcc.ScanIntents(cur, keys.KeyMin, keys.KeyMax, func(i *mvcc.Intent) bool {
 		c.t.Logf("intent %x of %s", i.Key, &i.Txn)
 		return true

@@ -18,18 +18,18 @@ const (
 	// writer, so a few are enough.
 	commitMovesMax = 20
 	// inFlightMax is the maximum number of writes that a STAGING record lists, because recovery must check each of them. A larger
-	// commit first writes its intents, so it needs two rounds.
+	// commit first spills its writes, so it needs two rounds.
 	inFlightMax = 1000
 	// attemptsMax limits how often a one-phase commit is sent. Each new attempt means that a leaseholder was lost.
 	attemptsMax = 20
 	// onePhaseLocksMax is the maximum number of locks that a one-phase commit sends along for verification.
 	onePhaseLocksMax = 1000
-	// intentBatchOps is the maximum number of intents in one batch.
-	intentBatchOps = 8000
+	// spillBatchOps is the maximum number of writes in one batch of a spill.
+	spillBatchOps = 8000
 	// crowdedBatchOps replaces it beside small transactions, whose commits wait while a batch is applied.
 	crowdedBatchOps = 4000
-	// intentBatchBytes is the size of keys and values at which a batch of intents ends.
-	intentBatchBytes = 2 << 20
+	// spillBatchBytes is the size of keys and values at which such a batch ends.
+	spillBatchBytes = 2 << 20
 )
 
 // Commit makes the transaction's writes durable and visible. Afterwards, CommitTimestamp returns the commit timestamp. After a
@@ -39,7 +39,7 @@ func (t *Txn) Commit(ctx context.Context) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
-	if t.mayCommitUnverified() && t.bulk.first == 0 && t.spilled.empty() {
+	if t.mayCommitUnverified() && t.bulk.first == 0 && t.stored.empty() {
 		if err := t.committer.run(ctx); err != errUnverifiedClaims {
 			return err
 		}
@@ -65,6 +65,11 @@ type committer struct {
 // run implements Txn.Commit. With claims, it only tries one phase.
 func (m *committer) run(ctx context.Context) error {
 	t := m.txn
+	if t.meta.Spilled { // recovery could not find spilled versions that are in flight, so they precede the record
+		if err := t.spill(ctx); err != nil {
+			return err
+		}
+	}
 	if t.HasWrites() && m.staging == notStaged {
 		m.reachFloor()
 		if err := m.approachPresent(ctx); err != nil {
@@ -85,7 +90,7 @@ func (m *committer) run(ctx context.Context) error {
 	}
 	// From now on, other transactions can meet this one, by its intents or in the queue for a lock.
 	t.db.registry.add(t)
-	onePhase := t.spilled.empty()
+	onePhase := t.stored.empty()
 	t.locks.validUntil = hlc.Max
 	late := hlc.Timestamp(0) // timestamp of an attempt at which a lock was no longer guaranteed
 	for range commitMovesMax {
@@ -272,7 +277,7 @@ func (m *committer) checkReady(onePhase bool) {
 		invariant.Failf("%s commits with %d lagging reads (I12)", t.meta.ID, len(t.reads.lagging))
 	case t.bulk.first != 0 || t.HasClaims() && !(onePhase && t.mayCommitUnverified()):
 		invariant.Failf("%s commits with unverified claims", t.meta.ID)
-	case onePhase && !t.spilled.empty():
+	case onePhase && !t.stored.empty():
 		invariant.Failf("%s commits in one phase, but has intents", t.meta.ID)
 	}
 }
@@ -319,23 +324,21 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 	n := t.buf.len()
 	b := t.newBatch(n + 1)
 	t.buf.fill(b.Ops)
-	t.locks.relyOn(b.Ops[:n])
+	t.locks.relyOn(b.Ops[:n], false)
 	m.endTxn(&b.Ops[n], b.Ops)
 	m.end.Deadline = t.locks.commitDeadline(t.deadline)
 	// The buffered writes become intents now. The intents must be resolved whatever the outcome is, so copy their keys to memory
 	// that outlives the buffer.
-	if t.spilled.empty() {
+	if t.stored.empty() {
 		t.meta.Anchor = t.mem.copy(t.meta.Anchor)
 		b.Ops[n].Key = t.meta.Anchor
 	}
 	inFlight := make([]kv.InFlightWrite, n)
-	written := make([]keys.Span, n)
 	for i := range n {
 		inFlight[i] = kv.InFlightWrite{Key: b.Ops[i].Key, Seq: b.Ops[i].Seq}
-		written[i] = keys.Span{Start: t.mem.copy(b.Ops[i].Key)}
 	}
-	t.spilled.add(written, t.db.cfg.IntentsMax)
-	m.end.Intents, m.end.InFlight = t.spilled.spans, inFlight
+	t.stored.addIntents(b.Ops[:n], &t.mem)
+	m.end.Intents, m.end.InFlight = t.stored.spans(), inFlight
 	staged := t.meta.WriteTS
 	var contended, rest []keys.Key // keys for which other transactions wait, and all other keys
 	for range commitMovesMax {
@@ -374,7 +377,7 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 			m.finish(max(staged, t.meta.WriteTS))
 			t.db.metrics.ParallelCommits.Add(1)
 			untold := m.passOn(ctx, contended, false)
-			m.finishAsync(n > 0, append(untold, m.passOn(ctx, rest, true)...))
+			m.cleanUp(ctx, n > 0, append(untold, m.passOn(ctx, rest, true)...))
 			return nil
 		}
 		// The timestamp of a write is above that of the record. Verify the reads at the later timestamp and write the STAGING

@@ -27,13 +27,10 @@ type Config struct {
 	// Others is nil if there can be no other nodes.
 	Others OtherSnapshots
 	Node   keys.NodeID
-	// BufferBytesMax is the size of a write buffer above which its writes become intents before the commit. Default 16 MB.
+	// BufferBytesMax is the size of a write buffer above which it spills (spill.go). Default 16 MB.
 	BufferBytesMax int64
 	// KeyBytesMax limits the keys that are written. 0 means that only the size of a row is limited.
 	KeyBytesMax int
-	// IntentsMax is the maximum number of single keys in the list of intents that a transaction keeps, to resolve them at its
-	// end. Above it, the list contains spans. Default 20,000.
-	IntentsMax int
 	// ReadSpansMax is the maximum number of spans that a SERIALIZABLE transaction remembers for its reads. Above it, neighbouring
 	// spans are joined. Default 2,000.
 	ReadSpansMax int
@@ -74,7 +71,7 @@ type Metrics struct {
 	Refreshes       atomic.Int64 `help:"Checks whether earlier reads are valid at a later timestamp."`
 	RefreshFailures atomic.Int64 `help:"Refreshes that have found a conflict."`
 	Restarts        atomic.Int64 `help:"Restarts of transactions after a conflict."`
-	Spills          atomic.Int64 `help:"Write buffers that were written as intents before the commit."`
+	Spills          atomic.Int64 `help:"Write buffers that were sent to their ranges before the commit."`
 	Ambiguous       atomic.Int64 `help:"Commits whose outcome is unknown to the client."`
 	ResolveErrors   atomic.Int64 `help:"Errors during the clean-up of ended transactions."`
 	OutcomeQueries  atomic.Int64 `help:"Questions about the outcome of a commit whose answer was lost."`
@@ -84,7 +81,6 @@ type Metrics struct {
 // NewDB returns a DB and starts its background work. The caller must close it.
 func NewDB(cfg Config) *DB {
 	cfg.BufferBytesMax = cmp.Or(cfg.BufferBytesMax, 16<<20)
-	cfg.IntentsMax = cmp.Or(cfg.IntentsMax, 20_000)
 	cfg.ReadSpansMax = cmp.Or(cfg.ReadSpansMax, 2_000)
 	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, time.Second)
 	cfg.OutcomeWait = cmp.Or(cfg.OutcomeWait, 20*time.Second)

@@ -81,7 +81,7 @@ func checkDelegate(t *Txn) error {
 // MayDelegate reports whether Export can describe t.
 func MayDelegate(t *Txn) bool {
 	r := &t.reads
-	return t.status == statusOpen && t.opts.AsOf.IsZero() && !t.snapshot.stale && t.spilled.empty() && t.bulk.first == 0 && !t.HasClaims() &&
+	return t.status == statusOpen && t.opts.AsOf.IsZero() && !t.snapshot.stale && t.stored.empty() && t.bulk.first == 0 && !t.HasClaims() &&
 		t.buf.size <= exportedBytesMax && len(r.spans)+len(r.locked)+len(r.lagging) <= exportedReadsMax && t.meta.Seq < 1<<30
 }
 
@@ -211,8 +211,8 @@ func (d *Delegation) Code(c *kv.Coder) {
 		w := &d.writes[i]
 		c.Bytes(&w.key)
 		c.Bytes(&w.value)
-		kv.CodeInts(c, &w.seq, &w.amendedSeq, &w.replacedSeq)
-		c.Bools(&w.ifAbsent, &w.blind, &w.amendment)
+		kv.CodeInts(c, &w.seq, &w.Amended, &w.Replaced)
+		c.Bools(&w.ifAbsent, &w.blind, &w.Amendment)
 	}
 	for i := range kv.CodeList(c, &d.locks) {
 		l := &d.locks[i]

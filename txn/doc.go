@@ -20,7 +20,7 @@
 //	                  later timestamp than the record, which becomes COMMITTED in
 //	                  the background
 //
-// If the buffer gets too large, its writes become intents before the commit (spill.go), for large statements
+// If the buffer gets too large, its writes go to their ranges before the commit (spill.go), for large statements
 // in the background (bulk.go). Update changes a large value in the
 // buffer, so that many small changes cost one write (update.go).
 //
@@ -86,7 +86,7 @@
 //	  before it commits           its buffer is lost; its locks are released once its
 //	                              node no longer confirms them
 //	                                  participant TestLocksOfDeadGateway
-//	  after a spill               the next transaction that meets an intent aborts it
+//	  after a spill               the next transaction that meets a write aborts it
 //	                                  participant TestPushSilent
 //	  in a one-phase commit       the entry exists or not; nothing is left to clean up
 //	                                  participant TestOnePhaseReplay
@@ -120,7 +120,7 @@
 //	  in a joint commit           the rows wait for the record, and are removed if a
 //	                              receipt is missing
 //	                                  txn TestJointCommitInPart
-//	  while a buffer spills       the intents are written again
+//	  while a buffer spills       the batch is sent again
 //	                                  txn TestSpillLostAnswer
 //	a replica
 //	  that follows                nothing happens, as long as a quorum is left

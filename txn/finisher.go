@@ -5,13 +5,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -68,8 +65,6 @@ type cleanup struct {
 	meta    kv.TxnMeta
 	status  kv.TxnStatus
 	intents []keys.Span
-	// batchKeys is the maximum number of intents in one request. 0 means resolveBatchKeys.
-	batchKeys int
 	// explicit is true if the record must be set to the final status before intents are resolved.
 	explicit bool
 	// record is true if there may be a record to remove although there are no intents.
@@ -79,13 +74,7 @@ type cleanup struct {
 	undone bool
 	// untold has the spans of intents whose leaseholders do not know of the commit yet.
 	untold []keys.Span
-	// resolved is not nil if the client waits for the cleanup. It is closed when the cleanup ends.
-	resolved chan struct{}
-	// crowded is intentSet.crowded.
-	crowded bool
 }
-
-func (c *cleanup) keysMax() int { return cmp.Or(c.batchKeys, resolveBatchKeys) }
 
 func (f *finisher) start(db *DB) {
 	f.cleanups = make(chan cleanup, finisherQueue)
@@ -257,7 +246,7 @@ func (db *DB) completeAll(ctx context.Context, cleanups []cleanup) {
 	var together, alone []*cleanup
 	for i := range cleanups {
 		c := &cleanups[i]
-		if c.status != kv.TxnCommitted || len(c.unlock) > 0 || len(c.intents) > c.keysMax() || c.resolved != nil || len(cleanups) == 1 {
+		if c.status != kv.TxnCommitted || len(c.unlock) > 0 || len(c.intents) > resolveBatchKeys || c.record || len(cleanups) == 1 {
 			alone = append(alone, c)
 		} else if len(c.intents) > 0 {
 			together = append(together, c)
@@ -306,7 +295,7 @@ func (db *DB) concludeAll(ctx context.Context, cleanups []*cleanup) error {
 		ops = appendResolve(ops, c)
 	}
 	once, repeated := divideRepeated(ops)
-	if err := cmp.Or(db.resolveOps(ctx, once, resolveBatchKeys), db.resolveOps(ctx, repeated, resolveBatchKeys)); err != nil {
+	if err := cmp.Or(db.resolveOps(ctx, once), db.resolveOps(ctx, repeated)); err != nil {
 		return err
 	}
 	return db.decideAll(ctx, cleanups, &kv.EndTxn{Commit: true})
@@ -357,9 +346,6 @@ func (db *DB) decideAll(ctx context.Context, cleanups []*cleanup, end *kv.EndTxn
 
 // complete processes one cleanup.
 func (db *DB) complete(ctx context.Context, c *cleanup) {
-	if c.resolved != nil {
-		defer close(c.resolved)
-	}
 	if len(c.unlock) > 0 {
 		if err := db.unlock(ctx, &c.meta, c.unlock, c.undone); err != nil {
 			db.cfg.Logger.Debug("release of locks", "txn", c.meta.ID.Short(), "error", err)
@@ -377,11 +363,6 @@ func (db *DB) complete(ctx context.Context, c *cleanup) {
 func (db *DB) conclude(ctx context.Context, c *cleanup) error {
 	if len(c.intents) == 0 && !c.record {
 		return nil
-	}
-	if c.explicit {
-		if err := db.endRecord(ctx, c, c.intents); err != nil {
-			return err
-		}
 	}
 	if err := db.resolve(ctx, c); err != nil {
 		return err
@@ -409,35 +390,36 @@ func (db *DB) endRecord(ctx context.Context, c *cleanup, intents []keys.Span) er
 	return err
 }
 
-// These constants limit one request that resolves intents. A span can have many intents. A range resolves a limited number at a
-// time and returns where to continue.
 const (
-	resolveBatchKeys  = 500
-	resolveBatchSpans = 50
-	// If a client waits for a cleanup, the cleanup sends up to resolversPerCleanup requests at the same time. Each has at most awaitedBatchSpans
-	// spans, so that a range can usually complete it in one attempt.
-	resolversPerCleanup = 4
-	awaitedBatchSpans   = 8
+	// resolveBatchKeys limits the operations of one request that resolves intents.
+	resolveBatchKeys = 500
 	// resolveTries limits how often one request is sent.
 	resolveTries = 5
 )
 
-// resolve resolves all intents of a cleanup. It returns nil only if none is left. This matters because the record is removed
+// resolve does the first two steps of conclude. It returns nil only if no intent is left. This matters because the record is removed
 // afterwards, and an intent without a record counts as aborted.
 func (db *DB) resolve(ctx context.Context, c *cleanup) error {
-	ops := appendResolve(make([]kv.Op, 0, len(c.intents)), c)
-	if c.resolved == nil {
-		return db.resolveOps(ctx, ops, c.keysMax())
+	if c.explicit {
+		if err := db.endRecord(ctx, c, c.intents); err != nil {
+			return err
+		}
 	}
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(resolversPerCleanup)
-	if c.crowded {
-		group.SetLimit(1)
+	return db.resolveOps(ctx, appendResolve(make([]kv.Op, 0, len(c.intents)), c))
+}
+
+// resolveThenSubmit is like submit for a transaction that has spilled. It first tells the ranges the outcome, which costs one log entry in
+// each. So the rows are free when the client gets its answer, as after a small transaction.
+func (db *DB) resolveThenSubmit(ctx context.Context, c cleanup) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), concludeWait)
+	defer cancel()
+	if db.resolve(ctx, &c) == nil {
+		c.intents, c.explicit, c.record = nil, false, true
 	}
-	for part := range resolveBatches(ops, c.keysMax(), awaitedBatchSpans) {
-		group.Go(func() error { return db.resolveCompletely(ctx, part, atFullSpeed) })
+	if meta := c.meta; len(c.unlock) > 0 && db.unlock(ctx, &meta, c.unlock, c.undone) == nil {
+		c.unlock = nil
 	}
-	return group.Wait()
+	db.submit(c)
 }
 
 // appendResolve appends operations that resolve a cleanup's intents.
@@ -448,46 +430,19 @@ func appendResolve(ops []kv.Op, c *cleanup) []kv.Op {
 	return ops
 }
 
-// pace says whether a resolution leaves time to other requests.
-type pace bool
-
-const (
-	withPauses  pace = false
-	atFullSpeed pace = true
-)
-
 // resolveOps sends the operations in requests of limited size, one after the other.
-func (db *DB) resolveOps(ctx context.Context, ops []kv.Op, keysMax int) error {
-	for part := range resolveBatches(ops, keysMax, resolveBatchSpans) {
-		if err := db.resolveCompletely(ctx, part, withPauses); err != nil {
+func (db *DB) resolveOps(ctx context.Context, ops []kv.Op) error {
+	for part := range slices.Chunk(ops, resolveBatchKeys) {
+		if err := db.resolveCompletely(ctx, part); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// resolveBatches divides ops into parts of at most keysMax operations, of which at most spansMax are on spans.
-func resolveBatches(ops []kv.Op, keysMax, spansMax int) iter.Seq[[]kv.Op] {
-	return func(yield func([]kv.Op) bool) {
-		for len(ops) > 0 {
-			n := 0
-			for spans := 0; n < min(len(ops), keysMax) && spans < spansMax; n++ {
-				if ops[n].EndKey != nil {
-					spans++
-				}
-			}
-			if !yield(ops[:n]) {
-				return
-			}
-			ops = ops[n:]
-		}
-	}
-}
-
 // resolveCompletely sends ops, and sends the unfinished ones again until all are complete. It overwrites ops.
-func (db *DB) resolveCompletely(ctx context.Context, ops []kv.Op, p pace) error {
+func (db *DB) resolveCompletely(ctx context.Context, ops []kv.Op) error {
 	for len(ops) > 0 {
-		began := time.Now()
 		if err := db.resolveBatch(ctx, ops); err != nil {
 			return err
 		}
@@ -499,12 +454,6 @@ func (db *DB) resolveCompletely(ctx context.Context, ops []kv.Op, p pace) error 
 			}
 		}
 		ops = left
-		if len(ops) > 0 && p == withPauses {
-			// Pause for as long as the request took, so that readers of the rows get half of the time.
-			if err := kv.Sleep(ctx, time.Since(began)); err != nil {
-				return err
-			}
-		}
 	}
 	return nil
 }
@@ -549,7 +498,7 @@ func (t *Txn) release(ctx context.Context) {
 	t.abandonBulk()
 	t.stopHeartbeat()
 	interrupted := ctx.Err() != nil
-	if t.spilled.empty() && !(interrupted && len(t.locks.keys) > unlockNow) {
+	if t.stored.empty() && !(interrupted && len(t.locks.keys) > unlockNow) {
 		if t.locks.any() {
 			spans := t.locks.spans()
 			t.locks.forget()
@@ -561,35 +510,48 @@ func (t *Txn) release(ctx context.Context) {
 		t.unregister()
 		return
 	}
+	if t.meta.Spilled && !t.stored.empty() {
+		t.db.resolveThenSubmit(ctx, t.takeCleanup())
+		t.unregister()
+		return
+	}
 	t.releaseAsync()
 }
 
 // releaseAsync leaves the work of release to the finisher.
 func (t *Txn) releaseAsync() {
-	t.abandonBulk()
-	t.stopHeartbeat()
-	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
-	if t.status == statusAborted && !t.spilled.empty() {
-		c.explicit = true
-		c.intents = cloneSpans(t.spilled.spans)
-	}
-	if t.locks.any() {
-		c.unlock = t.locks.spans()
-		t.locks.forget()
-	}
-	if len(c.intents) > 0 || len(c.unlock) > 0 {
+	if c := t.takeCleanup(); len(c.intents) > 0 || len(c.unlock) > 0 {
 		t.db.submit(c)
 	}
 	t.unregister()
 }
 
-// finishAsync leaves the remaining work of a parallel commit to the finisher. explicit says that the record is still STAGING. The
-// leaseholders of the keys in untold do not know of the commit yet.
-func (m *committer) finishAsync(explicit bool, untold []keys.Key) {
-	t := m.txn
+// takeCleanup stops the goroutines of a transaction that has ended, and returns the work that remains.
+func (t *Txn) takeCleanup() cleanup {
+	t.abandonBulk()
 	t.stopHeartbeat()
-	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnCommitted, intents: cloneSpans(t.spilled.spans), explicit: explicit}
-	c.meta.WriteTS, c.batchKeys, c.crowded = t.commitTS, t.spilled.keysPerResolve(), t.spilled.crowded
+	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
+	if t.status != statusAmbiguous && !t.stored.empty() {
+		c.intents, c.explicit = cloneSpans(t.stored.spans()), c.undone
+	}
+	if t.status == statusCommitted && !t.stored.empty() {
+		c.status, c.meta.WriteTS = kv.TxnCommitted, t.commitTS
+	}
+	if t.locks.any() {
+		c.unlock = t.locks.spans()
+		t.locks.forget()
+	}
+	return c
+}
+
+// cleanUp begins the remaining work of a commit with a record. explicit says that the record is still STAGING. The leaseholders of the
+// keys in untold do not know of the commit yet.
+func (m *committer) cleanUp(ctx context.Context, explicit bool, untold []keys.Key) {
+	t := m.txn
+	if t.meta.Spilled {
+		t.release(ctx)
+		return
+	}
 	// Do not release locks on written keys separately. They are released when their intents are resolved, and other transactions
 	// could not continue before that anyway.
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
@@ -598,20 +560,17 @@ func (m *committer) finishAsync(explicit bool, untold []keys.Key) {
 			return written
 		})
 	})
-	if t.locks.any() {
-		t.db.submit(cleanup{meta: c.meta, unlock: t.locks.spans()})
-		t.locks.forget()
+	c := t.takeCleanup()
+	if len(c.unlock) > 0 {
+		t.db.submit(cleanup{meta: c.meta, unlock: c.unlock})
 	}
+	c.explicit, c.unlock = explicit, nil
 	t.unregister()
 	if len(c.intents) > passOnMax || len(c.intents) != t.buf.len() {
 		// There are many intents. Tell the leaseholders about spans instead of single keys, and do not let the cleanup rest.
 		c.untold = joinSpans(slices.Clone(c.intents), untoldSpansMax)
 		for i := range c.untold {
 			c.untold[i].End = endOf(c.untold[i])
-		}
-		if t.spilled.count >= awaitedIntents {
-			c.intents, c.resolved = joinSpans(c.intents, len(c.intents)), make(chan struct{})
-			t.resolution = Resolution{c.resolved, t.db.Now().Sub(t.meta.StartTS)}
 		}
 		t.db.submit(c)
 		return
@@ -620,34 +579,6 @@ func (m *committer) finishAsync(explicit bool, untold []keys.Key) {
 		c.untold = append(c.untold, keys.Span{Start: keys.Clone(key)})
 	}
 	t.db.enqueue(t.db.finisher.resting, c)
-}
-
-// awaitedIntents is the number of intents from which the client waits for their resolution. Otherwise, its next query would take
-// several times as long, and loads could outrun the resolution.
-const awaitedIntents = 100_000
-
-// Resolution is the resolution of the intents of a committed transaction. The zero value has nothing to wait for.
-type Resolution struct {
-	done    <-chan struct{}
-	waitMax time.Duration
-}
-
-// Resolution returns the resolution for which the client should wait after Commit. It stays valid after Close.
-func (t *Txn) Resolution() Resolution { return t.resolution }
-
-// Await waits for the resolution. The transaction has committed in any case. So the wait also ends with ctx, or when it has taken as
-// long as the transaction itself.
-func (r Resolution) Await(ctx context.Context) {
-	if r.done == nil {
-		return
-	}
-	timer := time.NewTimer(r.waitMax)
-	defer timer.Stop()
-	select {
-	case <-r.done:
-	case <-timer.C:
-	case <-ctx.Done():
-	}
 }
 
 // untoldSpansMax is the maximum length of cleanup.untold for a large transaction.

@@ -54,8 +54,7 @@ func (f fork) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 func (f fork) Join() bool {
 	defer f.Discard()
 	t, m := f.t.parent, &f.t.meta
-	if t.status != statusOpen || m.ID != t.meta.ID || m.Epoch != t.meta.Epoch || m.ReadTS != t.meta.ReadTS ||
-		m.Seq != t.meta.Seq || len(m.IgnoredSeqs) != len(t.meta.IgnoredSeqs) {
+	if t.status != statusOpen || m.ID != t.meta.ID || m.Epoch != t.meta.Epoch || m.ReadTS != t.meta.ReadTS || m.Seq != t.meta.Seq {
 		return false
 	}
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)

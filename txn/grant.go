@@ -58,7 +58,7 @@ func (g *Grant) Commit(ctx context.Context, t *Txn, memo []byte) error {
 			return err
 		}
 	}
-	if len(memo) > MemoMax || !t.spilled.empty() || t.bulk.first != 0 || t.meta.Anchor != nil || t.WroteTemporary() ||
+	if len(memo) > MemoMax || !t.stored.empty() || t.bulk.first != 0 || t.meta.Anchor != nil || t.WroteTemporary() ||
 		t.HasClaims() && !t.mayCommitUnverified() || t.HasWrites() && !t.buf.any(g.Span.Start, g.Span.End) ||
 		t.db.cfg.Clock.Now().Add(verifySlack) > g.Until {
 		return cmp.Or(t.confirmOrEnd(ctx), ErrNotCommitted)
@@ -78,7 +78,7 @@ func (g *Grant) Commit(ctx context.Context, t *Txn, memo []byte) error {
 	m.granted, t.deadline = granted{}, deadline
 	switch {
 	case err == nil || t.status != statusOpen:
-	case t.spilled.empty():
+	case t.stored.empty():
 		t.meta.Anchor = nil
 		return cmp.Or(t.confirmOrEnd(ctx), ErrNotCommitted)
 	default:

@@ -9,7 +9,6 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
-	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // TestPlantedFaults skips one step of the coordinator at a time. An assertion must stop the transaction before it sends anything, so
@@ -30,7 +29,7 @@ func TestPlantedFaults(t *testing.T) {
 		{"unverified claims", func(x *Txn) { x.claims = []claim{{key: key}} }, parallel},
 		{"unverified claims", func(x *Txn) { x.claims = []claim{{failure: ErrFinished}} }, onePhase},
 		{"unverified claims", func(x *Txn) { x.bulk.first = 1 }, onePhase},
-		{"has intents", func(x *Txn) { x.spilled.add([]keys.Span{{Start: key}}, 1) }, onePhase},
+		{"has intents", func(x *Txn) { x.stored.addIntents([]kv.Op{{Key: key}}, &x.mem) }, onePhase},
 		{"the buffer counts", func(x *Txn) { x.buf.index().Delete(bufferedWrite{key: key}) }, onePhase},
 	} {
 		x := db.Begin(Options{Isolation: kv.Serializable})

@@ -85,9 +85,9 @@ func (t *Txn) keepReadsSince(ctx context.Context, seq uint32) error {
 		return l.seq > seq
 	})
 	if r.inserted > seq && t.meta.Isolation == kv.Serializable {
-		// Bulk claims have found their keys absent, and only their intents say which keys these are. The intents have kept other writers
+		// Bulk claims have found their keys absent, and only their versions say which keys these are. These have kept other writers
 		// away so far. So the refresh only has to record the read, for which the shortest interval is enough.
-		for _, s := range t.spilled.spans {
+		for _, s := range t.stored.spilledFrom(seq + 1) {
 			r.add(&t.mem, s.Start, s.End, t.db.cfg.ReadSpansMax)
 			t.noteLagging(laggingRead{span: s, upTo: t.meta.ReadTS.Prev()})
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -103,8 +104,9 @@ func (s *lockSet) spans() []keys.Span {
 //
 // Of several locks on a key, a write gets the greatest strength and the earliest times. The leaseholder then checks that no other
 // transaction has written or locked the key since the first of them. Locks of earlier epochs do not count. Nor does a lock FOR KEY
-// SHARE, because other transactions may update the row.
-func (s *lockSet) relyOn(writes []kv.Op) {
+// SHARE, because other transactions may update the row. In a spill, nor does a lock from after the write, because a rollback could
+// release it without the write.
+func (s *lockSet) relyOn(writes []kv.Op, spill bool) {
 	f := writeFinder{writes: writes}
 	for i := range s.keys {
 		l := &s.keys[i]
@@ -112,13 +114,31 @@ func (s *lockSet) relyOn(writes []kv.Op) {
 			continue
 		}
 		at, written := f.find(l.Key)
-		if !written {
+		if !written || spill && l.Seq > writes[at].Seq {
 			continue
 		}
 		if o := &writes[at]; o.Lock == kv.LockNone {
 			o.Lock, o.TS, o.Until = l.Strength, l.ReadTS, l.Until
 		} else {
 			o.Lock, o.TS, o.Until = max(l.Strength, o.Lock), min(l.ReadTS, o.TS), min(l.Until, o.Until)
+		}
+	}
+}
+
+// markReplaced sets UnlockFrom of the writes whose spilled versions can replace the locks on their keys. A lock must stay in memory if
+// it is stronger than the version, or if it is older than a savepoint whose rollback would remove the version.
+func (s *lockSet) markReplaced(writes []kv.Op, open savepointList) {
+	for i := range writes {
+		writes[i].UnlockFrom = open.before(writes[i].Seq) + 1
+	}
+	f := writeFinder{writes: writes}
+	for i := range s.keys {
+		l := &s.keys[i]
+		if at, written := f.find(l.Key); written {
+			o := &writes[at]
+			if l.Seq < o.UnlockFrom && !invariant.Mutated(invariant.DropEarlierLocks) || l.Strength > o.SpilledStrength() {
+				o.UnlockFrom = 0
+			}
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -74,14 +73,14 @@ func nextMove(moves []move, at hlc.Timestamp, seq uint32) (move, bool) {
 	return moves[i], true
 }
 
-// committedMoves returns the moves away from each key that have committed at a timestamp or later.
-func (t *Txn) committedMoves(ctx context.Context, rows []keys.Key, from hlc.Timestamp) ([][]move, error) {
+// storedMoves returns the moves away from each key that have committed at a timestamp or later, and those that t has spilled.
+func (t *Txn) storedMoves(ctx context.Context, at Snapshot, rows []keys.Key, from hlc.Timestamp) ([][]move, error) {
 	moves := make([][]move, len(rows))
 	pages, found := make([]Page, len(rows)), make([]kv.Rows, len(rows))
 	for i, row := range rows {
 		pages[i] = Page{Span: markersOf(row), ScanOptions: ScanOptions{Changes: true, Since: from.Prev()}, Rows: &found[i]}
 	}
-	if _, err := t.ReadSpans(ctx, t.Newest(), pages, SpanOptions{}); err != nil {
+	if _, err := t.ReadSpans(ctx, at, pages, SpanOptions{}); err != nil {
 		return nil, err
 	}
 	for i := range pages {
@@ -102,7 +101,7 @@ func (r *reading) followRows(ctx context.Context, reads []Read) error {
 			ended, rows, first = append(ended, k), append(rows, k.Key), min(first, k.ended)
 		}
 	}
-	moves, err := r.t.committedMoves(ctx, rows, first)
+	moves, err := r.t.storedMoves(ctx, r.t.Newest(), rows, first)
 	for i := 0; i < len(ended) && err == nil; i++ {
 		err = r.followRow(ctx, ended[i], moves[i])
 	}
@@ -120,7 +119,7 @@ func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
 		if last = m; len(m.to) == 0 {
 			return &kv.LeftPartitionError{}
 		}
-		further, err := r.t.committedMoves(ctx, []keys.Key{m.to}, k.ended)
+		further, err := r.t.storedMoves(ctx, r.t.Newest(), []keys.Key{m.to}, k.ended)
 		if err != nil {
 			return err
 		}
@@ -142,11 +141,28 @@ func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
 	return nil
 }
 
-// ErrRowUntraceable means that FindRow cannot tell whether the transaction has moved or replaced a row, because these writes have spilled.
-var ErrRowUntraceable = errors.New("txn: the changes of the row have left the buffer")
+// ownMoves returns the moves of this transaction away from a key. It may leave out those up to the sequence number since.
+func (t *Txn) ownMoves(ctx context.Context, key keys.Key, since uint32) (moves []move, err error) {
+	span := markersOf(key)
+	add := func(marker []byte) bool {
+		moves = append(moves, decodeMove(span, marker, 0))
+		return true
+	}
+	if t.IsTemporary(key) {
+		err = t.temp.eachWritten(span, add)
+	} else if t.stored.mayHaveSpilled(span, since) {
+		stored, err := t.storedMoves(ctx, Snapshot{}.Earlier(t.meta.ReadTS), []keys.Key{key}, t.meta.ReadTS.Next())
+		if err != nil {
+			return nil, err
+		}
+		moves = stored[0]
+	}
+	t.buf.ascend(span.Start, span.End, func(w bufferedWrite) bool { return add(w.key) })
+	return moves, err
+}
 
 // FindRow returns the present key of a row that had the given key at a mark. It returns nil if this transaction has replaced the row
-// since then, or has moved it to another partition. It can fail with ErrRowUntraceable.
+// since then, or has moved it to another partition.
 //
 // With a lock, FindRow also follows the changes of other transactions since lock.Since. It fails with kv.RetryRowMoved if the row has got
 // a key that the active snapshot lacks.
@@ -167,23 +183,12 @@ func (t *Txn) FindRow(ctx context.Context, key keys.Key, since Mark, lock Lockin
 			return nil, nil
 		}
 	}
-	from := since.(*mark)
-	if from.withDeletions[string(indexPrefix(key))] {
-		if changed, err := from.changedInSpill(ctx, key); changed || err != nil {
-			return nil, cmp.Or(err, ErrRowUntraceable)
-		}
-	}
-	buf, seq := &t.buf, from.at.seq
-	if t.IsTemporary(key) {
-		buf = &t.temp.recent
-	}
+	seq := since.(*mark).at.seq
 	for {
-		var moves []move
-		span := markersOf(key)
-		buf.ascend(span.Start, span.End, func(w bufferedWrite) bool {
-			moves = append(moves, decodeMove(span, w.key, 0))
-			return true
-		})
+		moves, err := t.ownMoves(ctx, key, seq)
+		if err != nil {
+			return nil, err
+		}
 		m, ok := nextMove(moves, 0, seq)
 		if !ok {
 			break
@@ -192,8 +197,8 @@ func (t *Txn) FindRow(ctx context.Context, key keys.Key, since Mark, lock Lockin
 			return nil, nil
 		}
 	}
-	if w, _ := buf.get(key); w.replacedSeq > seq {
-		return nil, nil
+	if own, err := t.ownWrites(ctx, key, seq); own.Replaced > seq || err != nil {
+		return nil, err
 	}
 	return key, nil
 }

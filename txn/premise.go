@@ -16,7 +16,7 @@ import (
 // readsEarly reports whether a read gets kv.Header.Early.
 func (r *reading) readsEarly(reads []Read, opt KeyOptions) bool {
 	lock := reads[0].Lock
-	if !lock.Early || len(reads) > 1 || opt.Try || lock.IfAbsent || r.at.own != nil || !r.t.spilled.empty() {
+	if !lock.Early || len(reads) > 1 || opt.Try || lock.IfAbsent || r.at.own != nil || !r.t.stored.empty() {
 		return false
 	}
 	// A transaction with a premise is ordered after an undecided commit. So its plain reads must not pass the other writes of this commit.
@@ -33,7 +33,7 @@ func (s *lockSet) hasPremiseNear(key []byte) bool {
 func (t *Txn) confirmFor(ctx context.Context, reads []Read) error {
 	for i := 0; i < len(reads) && len(t.locks.premises) > 0; i++ {
 		if k := &reads[i]; t.locks.hasPremiseNear(k.Key) {
-			if _, written := t.buf.get(k.Key); written || !k.Lock.Early || !t.spilled.empty() {
+			if _, written := t.buf.get(k.Key); written || !k.Lock.Early || !t.stored.empty() {
 				return t.confirm(ctx)
 			}
 		}

@@ -12,7 +12,7 @@ import (
 // This file implements two-phase commit for clients (PREPARE TRANSACTION). The coordinator makes everything durable that a commit
 // needs. The decision follows later, possibly on another node.
 //
-// Preparing works like a commit, except for the status of the record. All writes are intents, reads are verified at the commit
+// Preparing works like a commit, except for the status of the record. All writes are stored, reads are verified at the commit
 // timestamp, and the record is PREPARED. It needs no heartbeats, and no other transaction can abort it. Readers can still move
 // its commit timestamp. At SERIALIZABLE, the record also has the spans that the transaction has read. A reader verifies that they
 // are still valid at the later timestamp. If they are not, it waits for the decision.
@@ -42,7 +42,8 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	if err := t.committer.verifyLocks(ctx, nil, 0); err != nil {
 		return t.failed(err)
 	}
-	if err := t.spill(ctx); err != nil {
+	t.meta.Spilled = t.meta.Spilled || t.buf.len() > inFlightMax
+	if err := t.flush(ctx); err != nil {
 		return err
 	}
 	if err := t.committer.recordForCommit(ctx); err != nil {
@@ -58,7 +59,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 		t.committer.checkReady(false)
 		b := t.newBatch(1)
 		t.committer.end = kv.EndTxn{
-			Commit: true, Prepare: true, Intents: t.spilled.spans, ReadsComplete: true,
+			Commit: true, Prepare: true, Intents: t.stored.spans(), ReadsComplete: true,
 			SentAt: t.db.cfg.Clock.Now(), Deadline: t.deadline,
 		}
 		if t.meta.Isolation == kv.Serializable {
@@ -112,7 +113,6 @@ func (m *committer) keepLocks(ctx context.Context, loose []keys.Key) error {
 	}
 	var rest []kv.LockedKey
 	var ops []kv.Op
-	var spans []keys.Span
 	at := make(map[string]int, len(t.locks.keys)) // index in ops
 	for i := range t.locks.keys {
 		l := &t.locks.keys[i]
@@ -128,14 +128,13 @@ func (m *committer) keepLocks(ctx context.Context, loose []keys.Key) error {
 		at[string(l.Key)] = len(ops)
 		key := keys.Clone(l.Key)
 		ops = append(ops, kv.Op{Kind: kv.OpKeepLock, Key: key, Lock: l.Strength, Seq: l.Seq, RefreshFrom: l.ReadTS, Until: l.Until})
-		spans = append(spans, keys.Span{Start: key})
 	}
 	if len(ops) > lockedMax {
 		return &kv.TooLargeError{What: "set of locks of a prepared transaction", Size: int64(len(ops)), Limit: lockedMax}
 	}
 	// Treat the locks like intents, so that they are released when the transaction is decided or rolled back.
-	t.spilled.add(spans, t.db.cfg.IntentsMax)
-	writeTS, err := t.db.layIntents(ctx, t.meta, t.opts.LockTimeout.Microseconds(), ops, false)
+	t.stored.addIntents(ops, &t.mem)
+	writeTS, err := t.db.sendWrites(ctx, t.meta, t.opts.LockTimeout.Microseconds(), ops, false)
 	t.meta.WriteTS = max(t.meta.WriteTS, writeTS)
 	if err != nil {
 		return t.failed(err)
@@ -211,5 +210,5 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	return nil
 }
 
-// concludeWait limits how long FinishPrepared waits for the release of the transaction's locks.
+// concludeWait limits how long a client waits for the release of its rows, after its transaction has been decided.
 const concludeWait = time.Second

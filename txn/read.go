@@ -45,8 +45,8 @@ var ForUpdate = Locking{Strength: kv.LockUpdate}
 type reading struct {
 	t  *Txn
 	at Snapshot
-	// buf has the buffered writes that the read sees. hidden has the sequence numbers of the intents that it does not see, or is nil if
-	// only a rollback hides intents.
+	// buf has the buffered writes that the read sees. hidden has the sequence numbers of the stored writes that it does not see, or is nil
+	// if only a rollback hides them.
 	buf    *writeBuffer
 	hidden []kv.SeqRange
 	// acceptNewer is Locking.AcceptNewer.
@@ -67,7 +67,7 @@ func (r *reading) hideWrites() {
 		return
 	}
 	r.buf = m.buffer()
-	if m.spilled && m.at.seq < t.meta.Seq {
+	if m.at.seq < t.stored.lastSeq {
 		r.hidden = append(slices.Clip(t.meta.IgnoredSeqs), kv.SeqRange{From: m.at.seq + 1, To: t.meta.Seq})
 	}
 }
@@ -162,7 +162,7 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 	err := t.db.cfg.Sender.Send(ctx, b)
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
 	if err == nil && !plain {
-		t.spilled.noteCrowd(b.Ops)
+		t.stored.noteCrowd(b.Ops)
 	} else if !plain {
 		unlockFailed(ctx, t, b, err)
 	}
@@ -173,7 +173,7 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 }
 
 // anyReplica reports whether followers may serve the reads at the transaction's snapshot.
-func (t *Txn) anyReplica() bool { return (t.snapshot.stale || t.opts.AnyReplica) && t.spilled.empty() }
+func (t *Txn) anyReplica() bool { return (t.snapshot.stale || t.opts.AnyReplica) && t.stored.empty() }
 
 // move moves a snapshot forward that has no recorded reads.
 func (r *reading) move(ts hlc.Timestamp) {
@@ -201,5 +201,5 @@ func (r *reading) use() (record bool) {
 // The read prevents new versions below ts. But t itself can still write in the span and commit at ts. So an update of the result
 // needs the changes since ts.Prev().
 func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
-	return t.meta.ReadTS, t.spilled.empty() && !t.buf.any(start, end) && !t.IsTemporary(start)
+	return t.meta.ReadTS, t.stored.empty() && !t.buf.any(start, end) && !t.IsTemporary(start)
 }

@@ -190,13 +190,3 @@ func (t *Txn) readSpans() []keys.Span {
 	}
 	return all
 }
-
-// WroteSince reports whether the transaction has written key after the write or lock with number seq. It only finds writes that
-// are still in the buffer, and ignores Write.Amend.
-func (t *Txn) WroteSince(key []byte, seq uint32) bool {
-	w, ok := t.buf.get(key)
-	if !ok && t.WroteTemporary() {
-		w, ok = t.temp.recent.get(key)
-	}
-	return ok && w.changeSeq() > seq
-}

@@ -26,11 +26,11 @@ func (m *committer) recover(ctx context.Context, cause error) error {
 		t.meta.WriteTS = out.ts
 		m.finish(out.ts)
 		t.db.metrics.ParallelCommits.Add(1)
-		untold := make([]keys.Key, len(t.spilled.spans))
-		for i, s := range t.spilled.spans {
+		untold := make([]keys.Key, len(t.stored.intents))
+		for i, s := range t.stored.intents {
 			untold[i] = s.Start
 		}
-		m.finishAsync(false, untold)
+		m.cleanUp(ctx, false, untold)
 		return nil
 	case kv.TxnAborted:
 		t.abandon()

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
@@ -94,8 +93,7 @@ func (t *Txn) Keep(ctx context.Context) (Snapshot, error) {
 
 // Mark is a position in the writes of a transaction, like a command ID in PostgreSQL. It ends with its transaction, and with Restart.
 type Mark interface {
-	// Changed reports whether the transaction has written a key since the mark. The key must have had a value at the mark.
-	// Changed sends a request only if writes have spilled since then.
+	// Changed reports whether the transaction has written a key since the mark. See Txn.LastWrite.
 	Changed(ctx context.Context, key []byte) (bool, error)
 	// Precedes reports whether the mark hides the write with a sequence number.
 	Precedes(seq uint32) bool
@@ -105,7 +103,7 @@ type Mark interface {
 	Close()
 }
 
-// mark is a savepoint, so the buffer and the intents keep the writes that later ones replace.
+// mark is a savepoint, so the buffer keeps the writes that later ones replace.
 type mark struct {
 	// t is nil once the mark has ended.
 	t      *Txn
@@ -114,29 +112,7 @@ type mark struct {
 	// past has the buffered writes up to the mark. Most marks never need it, so the first read after a later write builds it. A spill
 	// and a rollback set it to nil.
 	past *writeBuffer
-	// spilled says that writes have left the buffer since the mark.
-	spilled bool
-	// withDeletions has the prefixes of the indexes in which these writes have deleted or replaced keys (FindRow).
-	withDeletions map[string]bool
 }
-
-// noteSpill tells the marks that the writes in b are about to leave it.
-func (t *Txn) noteSpill(b *writeBuffer) {
-	for _, m := range t.marks {
-		m.past, m.spilled = nil, true
-		if m.withDeletions == nil {
-			m.withDeletions = map[string]bool{}
-		}
-		b.ascend(keys.TableMin, keys.KeyMax, func(w bufferedWrite) bool {
-			if index := indexPrefix(w.key); (w.value == nil && w.seq > m.at.seq || w.replacedSeq > m.at.seq) && !m.withDeletions[string(index)] {
-				m.withDeletions[string(index)] = true
-			}
-			return true
-		})
-	}
-}
-
-func indexPrefix(key keys.Key) keys.Key { return key[:min(len(key), keys.IndexPrefixLen)] }
 
 // Mark returns the present position. It copies nothing.
 func (t *Txn) Mark() Mark {
@@ -161,34 +137,8 @@ func (m *mark) Changed(ctx context.Context, key []byte) (bool, error) {
 	if t == nil {
 		return false, nil
 	}
-	if changed := t.WroteSince(key, m.at.seq); changed || !m.spilled {
-		return changed, nil
-	}
-	return m.changedInSpill(ctx, key)
-}
-
-// changedInSpill is like Changed for the writes that have left the buffer.
-func (m *mark) changedInSpill(ctx context.Context, key []byte) (bool, error) {
-	t := m.t
-	if t.IsTemporary(key) { // the tree has no sequence numbers, so a write of the same value goes unnoticed
-		was, _, err := t.reading(Snapshot{Writes: m}).temporaryTree().Get(key)
-		if err != nil {
-			return false, err
-		}
-		was = bytes.Clone(was)
-		is, _, err := t.reading(Snapshot{}).temporaryTree().Get(key)
-		return is == nil || !bytes.Equal(was, is), err
-	}
-	// This read ignores all own writes up to the mark. If it finds an own value anyway, that value is a later one.
-	at := Snapshot{}.Earlier(t.meta.ReadTS)
-	later := reading{t: t, at: at, buf: &writeBuffer{}, hidden: append(slices.Clip(t.meta.IgnoredSeqs), kv.SeqRange{To: m.at.seq})}
-	read := []Read{{Key: key, NoValue: true}}
-	if err := later.keys(ctx, read, KeyOptions{}, kv.WaitBlock); err != nil || read[0].TS != 0 || read[0].Found {
-		return read[0].TS == 0, err
-	}
-	// Either a later write has deleted the key, or the key has never had a committed value.
-	err := t.reading(at).keys(ctx, read, KeyOptions{}, kv.WaitBlock)
-	return !read[0].Found, err
+	seq, err := t.LastWrite(ctx, key, m.at.seq)
+	return seq != 0, err
 }
 
 func (m *mark) Precedes(seq uint32) bool { return m.at.seq < seq }
@@ -222,3 +172,33 @@ func (t *Txn) HasMarks() bool { return len(t.marks) > 0 }
 
 // mayRollBack reports whether a savepoint could undo writes. Marks are savepoints too, but the transaction never rolls back to one.
 func (t *Txn) mayRollBack() bool { return len(t.savepoints) > len(t.marks) }
+
+// LastWrite returns the sequence number of the transaction's last write of key, or 0 if it is not above since. It ignores Write.Amend.
+// It sends a request only if the write may have spilled.
+func (t *Txn) LastWrite(ctx context.Context, key []byte, since uint32) (uint32, error) {
+	if w, _ := t.buf.get(key); w.Changed(w.seq) > since {
+		return w.Changed(w.seq), nil
+	}
+	own, err := t.ownWrites(ctx, key, since)
+	if own.Changed <= since {
+		return 0, err
+	}
+	return own.Changed, err
+}
+
+// ownWrites describes the transaction's writes of key. It may leave out those up to the sequence number since.
+func (t *Txn) ownWrites(ctx context.Context, key []byte, since uint32) (spilled kv.OwnWrites, err error) {
+	if t.IsTemporary(key) {
+		return t.temp.ownWrites(key)
+	}
+	if t.stored.mayHaveSpilled(keys.Span{Start: key}, since) {
+		b := t.extraBatch(1)
+		b.Ops[0] = kv.Op{Kind: kv.OpQueryWrites, Key: key}
+		if err = t.bulk.awaitSpill(ctx); err == nil {
+			err = t.failed(t.db.cfg.Sender.Send(ctx, b))
+		}
+		spilled = b.Ops[0].OwnWrites()
+	}
+	w, _ := t.buf.get(key)
+	return spilled.Then(w.ownWrites()), err
+}

@@ -3,6 +3,7 @@ package txn
 import (
 	"bytes"
 	"slices"
+	"sort"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -81,56 +82,108 @@ func sameTable(a, b []byte) bool {
 	return ok1 && ok2 && ta == tb
 }
 
-func sameIndex(a, b []byte) bool {
-	return sameTable(a, b) && (min(len(a), len(b)) <= keys.IndexPrefixLen || bytes.HasPrefix(b, a[:keys.IndexPrefixLen]))
-}
-
-// intentSet has the keys on which a transaction has written intents. If there are many keys, it has spans instead, which also
-// contain other keys.
-type intentSet struct {
-	spans []keys.Span
-	// count is the number of writes that have spilled.
-	count int
-	// bytes is their size.
-	bytes int64
+// storedWrites says where a transaction may have intents, durable locks or spilled versions.
+type storedWrites struct {
+	// intents has the keys of the intents and the durable locks.
+	intents []keys.Span
+	// spills are in the order of their writes. Those that no savepoint divides are joined.
+	spills []spilledSpans
+	// lastSeq is the sequence number of the last write that may be stored, and is not rolled back.
+	lastSeq uint32
 	// crowded says that a leaseholder has reported small transactions since the last spill began (kv.Crowded).
 	crowded bool
 }
 
-// resolveBatchBytes is the approximate size of the single intents that one request resolves. The resolution writes their values
-// again, and the leaseholder has a copy of them for each follower.
-const resolveBatchBytes = 1 << 20
+// spilledSpans has a span for each index that some spills have written. lastSeq is as in storedWrites.
+type spilledSpans struct {
+	spans   []keys.Span
+	lastSeq uint32
+}
 
-// keysPerResolve returns how many single intents one request should resolve.
-func (s *intentSet) keysPerResolve() int {
-	return int(min(1+resolveBatchBytes*int64(s.count+1)/(s.bytes+1), resolveBatchKeys))
+// indexSpans returns a span for each index with keys in ops, which are in key order. The spans have their own memory.
+func indexSpans(ops []kv.Op) (spans []keys.Span) {
+	for len(ops) > 0 {
+		n := sort.Search(len(ops), func(i int) bool { return !keys.SameIndex(ops[0].Key, ops[i].Key) })
+		spans, ops = append(spans, keys.Span{Start: keys.Clone(ops[0].Key), End: keys.Next(ops[n-1].Key)}), ops[n:]
+	}
+	return spans
+}
+
+// overlapsAny reports whether a span or a single key overlaps one of the results of indexSpans.
+func overlapsAny(spans []keys.Span, s keys.Span) bool {
+	at := sort.Search(len(spans), func(i int) bool { return bytes.Compare(spans[i].End, s.Start) > 0 })
+	return at < len(spans) && spans[at].Overlaps(s)
+}
+
+// addIntents precedes the request that writes ops as intents or durable locks. The keys are copied to mem.
+func (s *storedWrites) addIntents(ops []kv.Op, mem *arena) {
+	for i := range ops {
+		s.intents, s.lastSeq = append(s.intents, keys.Span{Start: mem.copy(ops[i].Key)}), max(s.lastSeq, ops[i].Seq)
+	}
+}
+
+// addSpill precedes the request that writes ops as spilled versions.
+func (s *storedWrites) addSpill(ops []kv.Op, open savepointList) {
+	for i := range ops {
+		s.lastSeq = max(s.lastSeq, ops[i].Seq)
+	}
+	spans, n := indexSpans(ops), len(s.spills)
+	for ; n > 0 && s.spills[n-1].lastSeq > open.before(s.lastSeq); n-- {
+		spans = append(spans, s.spills[n-1].spans...)
+	}
+	if s.spills = append(s.spills[:n], spilledSpans{keys.JoinByIndex(spans), s.lastSeq}); n > len(open)+1 {
+		s.spills[1].spans = keys.JoinByIndex(append(s.spills[1].spans, s.spills[0].spans...)) // some savepoints were released
+		s.spills = slices.Delete(s.spills, 0, 1)
+	}
+}
+
+// spilledFrom returns spans that contain all spilled writes with the sequence number seq or a later one.
+func (s *storedWrites) spilledFrom(seq uint32) (spans []keys.Span) {
+	for i := len(s.spills) - 1; i >= 0 && s.spills[i].lastSeq >= seq; i-- {
+		spans = append(spans, s.spills[i].spans...)
+	}
+	return keys.JoinByIndex(spans)
+}
+
+// mayHaveSpilled reports whether a write in a span, or of a single key, may have spilled with a sequence number above seq.
+func (s *storedWrites) mayHaveSpilled(span keys.Span, seq uint32) bool {
+	for i := len(s.spills) - 1; i >= 0 && s.spills[i].lastSeq > seq; i-- {
+		if overlapsAny(s.spills[i].spans, span) {
+			return true
+		}
+	}
+	return false
+}
+
+// rollback notes that the writes after seq are undone. Their spans stay, because their ranges need the outcome too.
+func (s *storedWrites) rollback(seq uint32) {
+	s.lastSeq = min(s.lastSeq, seq)
+	for i := len(s.spills) - 1; i >= 0 && s.spills[i].lastSeq > seq; i-- {
+		s.spills[i].lastSeq = seq
+	}
+}
+
+// spans returns what must be resolved at the end of the transaction. The caller must not change it.
+func (s *storedWrites) spans() []keys.Span {
+	return append(slices.Clip(s.intents), s.spilledFrom(0)...)
 }
 
 // noteCrowd takes the replies of a request.
-func (s *intentSet) noteCrowd(ops []kv.Op) {
+func (s *storedWrites) noteCrowd(ops []kv.Op) {
 	for i := 0; i < len(ops) && !s.crowded; i++ {
 		s.crowded = ops[i].Result&kv.Crowded != 0
 	}
 }
 
 // takeCrowded returns s.crowded for a spill, and resets it.
-func (s *intentSet) takeCrowded() (crowded bool) {
+func (s *storedWrites) takeCrowded() (crowded bool) {
 	crowded, s.crowded = s.crowded, false
 	return crowded
 }
 
-func (s *intentSet) empty() bool { return len(s.spans) == 0 }
+func (s *storedWrites) empty() bool { return len(s.intents)+len(s.spills) == 0 }
 
-func (s *intentSet) reset() {
-	clear(s.spans)
-	*s = intentSet{spans: s.spans[:0]}
-}
-
-// add adds keys or spans with intents. The set keeps ks.
-func (s *intentSet) add(ks []keys.Span, limit int) {
-	s.spans = append(s.spans, ks...)
-	if len(s.spans) > limit {
-		// Join to far fewer spans than limit, because resolving a span is worthwhile only if it has many intents.
-		s.spans = joinSpans(s.spans, max(limit/20, 1))
-	}
+func (s *storedWrites) reset() {
+	clear(s.intents)
+	*s = storedWrites{intents: s.intents[:0]}
 }

@@ -2,32 +2,31 @@ package txn
 
 import (
 	"fmt"
-	"slices"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// TestIntentSetCovers checks that the set covers every key that was added, for any number and order of keys.
-func TestIntentSetCovers(t *testing.T) {
-	key := func(i int) []byte { return fmt.Appendf(keys.TableMin[:1:1], "%05d", i) }
-	for _, limit := range []int{10, 1000} {
-		var s intentSet
-		covers := func(key []byte) bool {
-			return slices.ContainsFunc(s.spans, func(sp keys.Span) bool { return sp.Contains(key) })
+// TestStoredWritesCover checks that the spans cover each spilled key, while savepoints come and go, and that their number stays small.
+func TestStoredWritesCover(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 1))
+	var s storedWrites
+	var open savepointList
+	var written []kv.Op
+	for seq := uint32(1); seq < 300; seq++ {
+		op := kv.Op{Key: fmt.Appendf(keys.TablePrefix(nil, keys.FirstUserTable), "%d%09d", r.IntN(3), r.IntN(1000)), Seq: seq}
+		written = append(written, op)
+		s.addSpill([]kv.Op{op}, open)
+		for _, w := range written {
+			require.True(t, s.mayHaveSpilled(w.Span(), w.Seq-1))
+			require.True(t, overlapsAny(s.spilledFrom(w.Seq), w.Span()))
 		}
-		require.False(t, covers(key(0)))
-		for i := range 500 {
-			n := i * 7 % 500 * 2
-			s.add([]keys.Span{{Start: key(n)}}, limit)
-			require.True(t, covers(key(n)))
-		}
-		for i := range 1000 {
-			require.True(t, i%2 == 1 || covers(key(i)))
-			require.False(t, limit > 500 && i%2 == 1 && covers(key(i)))
-		}
-		require.False(t, covers(key(2000)))
+		require.False(t, s.mayHaveSpilled(op.Span(), seq))
+		require.Less(t, len(s.spills), 6)
+		open = append(open[:min(len(open), r.IntN(3))], seq)
 	}
 }

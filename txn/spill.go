@@ -5,7 +5,6 @@ import (
 	"errors"
 	"iter"
 	"slices"
-	"sort"
 	"sync"
 	"time"
 
@@ -14,18 +13,30 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// spill writes the buffered writes as intents and empties the buffer. The transaction then has an anchor, and heartbeats keep its
-// record alive.
+// This file sends the writes of a transaction to their ranges before it commits, because they no longer fit in memory. They become
+// spilled versions, which the transaction record decides all at once ("Large transactions" in DESIGN.md).
+
+// spill writes the buffered writes as spilled versions and empties the buffer.
 func (t *Txn) spill(ctx context.Context) error {
+	if t.entry.delegate {
+		return t.opts.delegate.refuse()
+	}
+	t.meta.Spilled = t.meta.Spilled || t.buf.len() > 0
+	return t.flush(ctx)
+}
+
+// flush is like spill, but writes intents if the transaction has never spilled. The transaction then has an anchor, and heartbeats keep
+// its record alive.
+func (t *Txn) flush(ctx context.Context) error {
 	ops, err := t.beginSpill(ctx)
 	if len(ops) == 0 || err != nil {
 		return err
 	}
-	writeTS, err := t.db.layIntents(ctx, t.meta, t.opts.LockTimeout.Microseconds(), ops, t.spilled.takeCrowded())
+	writeTS, err := t.db.sendWrites(ctx, t.meta, t.opts.LockTimeout.Microseconds(), ops, t.stored.takeCrowded())
 	if err := t.applySpillResults(ctx, ops, writeTS, err); err != nil {
 		return err
 	}
-	// A rollback to a savepoint now undoes intents by their sequence numbers. If the savepoint is older than the spill, the
+	// A rollback to a savepoint now undoes stored writes by their sequence numbers. If the savepoint is older than the spill, the
 	// rollback must also restore earlier writes of the same keys. So forgetWrites keeps these in the undo list.
 	t.buf.forgetWrites()
 	t.bulk.ownsBuffer = t.bulk.first != 0
@@ -34,10 +45,10 @@ func (t *Txn) spill(ctx context.Context) error {
 
 // beginSpill returns the operations for the buffered writes, after the previous spill has ended.
 func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
-	if t.entry.delegate {
-		return nil, t.opts.delegate.refuse()
-	}
 	if err := t.collectSpill(ctx); err != nil {
+		return nil, err
+	}
+	if err := t.confirm(ctx); err != nil {
 		return nil, err
 	}
 	if err := t.readClaims(ctx); err != nil {
@@ -48,16 +59,16 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 		return nil, nil
 	}
 	t.db.metrics.Spills.Add(1)
-	t.noteSpill(&t.buf)
+	for _, m := range t.marks {
+		m.past = nil
+	}
 	t.forgetWritten() // while the buffer still has the writes
 	t.scratch.spillOps = slices.Grow(t.scratch.spillOps[:0], n)[:n]
 	ops := t.scratch.spillOps
 	clear(ops)
 	t.buf.fill(ops)
-	for i := range ops { // an intent would otherwise grow with each spill of its key
-		ops[i].UnlockFrom = t.savepoints.last() + 1
-	}
-	t.locks.relyOn(ops)
+	t.locks.relyOn(ops, t.meta.Spilled)
+	nextSeq(&t.meta) // the ranges then refuse late copies of earlier spills
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = keys.Clone(ops[0].Key)
 	}
@@ -65,76 +76,82 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	if err := t.startHeartbeat(ctx); err != nil {
 		return nil, err
 	}
-	// Remember the keys first, because a request that fails may have written some intents.
-	t.spilled.count += n
-	t.spilled.bytes += t.buf.size
-	if n >= spanOps && t.meta.Isolation != kv.Serializable && t.committer.staging == notStaged && t.deadline == 0 {
-		// The commit will take the present time anyway. Earlier readers then ignore these intents, and need not be looked up.
+	// Remember the keys first, because a request that fails may have written some of them.
+	if t.meta.Spilled {
+		t.locks.markReplaced(ops, t.savepoints)
+		t.stored.addSpill(ops, t.savepoints)
+	} else {
+		t.stored.addIntents(ops, &t.mem)
+	}
+	if t.meta.Isolation != kv.Serializable && t.committer.staging == notStaged && t.deadline == 0 {
+		// The commit will take the present time anyway. Earlier readers then ignore these writes, and need not be looked up.
 		t.meta.WriteTS = max(t.meta.WriteTS, t.db.cfg.Clock.Now())
 	}
-	run := 1
-	if t.spilled.count >= bufferWritesSpilled {
-		run = spanOps
-	}
-	t.spilled.add(spansOf(ops, run), t.db.cfg.IntentsMax)
 	return ops, nil
 }
 
-// applySpillResults processes the results of DB.layIntents.
+// applySpillResults processes the results of DB.sendWrites.
 func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Timestamp, err error) error {
 	t.meta.WriteTS = max(t.meta.WriteTS, writeTS)
 	if err != nil {
 		return t.failed(err)
 	}
-	t.spilled.noteCrowd(ops)
+	t.stored.noteCrowd(ops)
 	if err := t.checkInserted(ctx, ops); err != nil {
 		return err
 	}
-	// A key with an intent needs no lock. The write has verified that the lock was not lost before.
+	// The stored writes now serve as the locks. They have verified that the locks were not lost before.
 	written := writeFinder{writes: ops}
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
-			_, ok := written.find(l.Key)
-			return ok
+			at, ok := written.find(l.Key)
+			return ok && (!t.meta.Spilled || ops[at].UnlockFrom > 0 && l.Strength <= ops[at].SpilledStrength())
 		})
 	})
 	return nil
 }
 
-// spanOps is the number of consecutive writes of a large transaction that are remembered as one span.
-const spanOps = 2000
-
-// spansOf returns spans that contain the keys of ops, which are in key order. Each span has at most run keys, and its own memory.
-func spansOf(ops []kv.Op, run int) []keys.Span {
-	spans := make([]keys.Span, 0, len(ops)/run+1)
-	for len(ops) > 0 {
-		n := sort.Search(min(run, len(ops)), func(i int) bool { return i > 0 && !sameIndex(ops[0].Key, ops[i].Key) })
-		s := keys.Span{Start: keys.Clone(ops[0].Key)}
-		if n > 1 {
-			s.End = keys.Next(ops[n-1].Key)
-		}
-		spans, ops = append(spans, s), ops[n:]
+// rollBackStored undoes the stored writes after the sequence number seq, and frees their keys. After an error, the keys may stay locked,
+// but the writes never take effect.
+func (t *Txn) rollBackStored(ctx context.Context, seq uint32) error {
+	t.meta.Ignore(kv.SeqRange{From: seq + 1, To: t.meta.Seq})
+	if ctx.Err() != nil { // a cancelled statement must free its rows too
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), concludeWait)
+		defer cancel()
 	}
-	return spans
+	if err := t.keepReadsSince(ctx, seq); err != nil || !t.meta.Spilled {
+		return err
+	}
+	b := t.extraBatch(0)
+	for _, s := range t.stored.spilledFrom(seq + 1) {
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRollBack, Key: s.Start, EndKey: s.End, UnlockFrom: seq + 1})
+	}
+	t.stored.rollback(seq)
+	nextSeq(&t.meta) // the ranges then refuse late copies of the writes
+	if err := t.db.cfg.Sender.Send(ctx, b); ctx.Err() == nil && !kv.IsAmbiguous(err) {
+		return err
+	}
+	return nil
 }
 
-// spillersMax is the number of batches of intents that are sent at the same time. While one is replicated, the next is evaluated.
+// spillersMax is the number of batches of writes that are sent at the same time. While one is replicated, the next is evaluated.
 const spillersMax = 4
 
-// layIntents sends writes in batches. They become intents. It returns the latest timestamp of an intent, also with an error. If
+// sendWrites sends writes in batches. It returns the latest timestamp of a write, also with an error. If
 // crowded is true, it sends one small batch at a time.
-func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64, ops []kv.Op, crowded bool) (writeTS hlc.Timestamp, err error) {
+func (db *DB) sendWrites(ctx context.Context, txn kv.TxnMeta, lockTimeout int64, ops []kv.Op, crowded bool) (writeTS hlc.Timestamp, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	var first error // later errors may be consequences of the first
-	spillers, opsMax := spillersMax, intentBatchOps
+	spillers, opsMax := spillersMax, spillBatchOps
 	if crowded {
 		spillers, opsMax = 1, crowdedBatchOps
 	}
 	slots := make(chan struct{}, spillers)
-	for part := range intentBatches(ops, opsMax) {
+	for part := range spillBatches(ops, opsMax) {
 		slots <- struct{}{}
 		if ctx.Err() != nil {
 			break
@@ -142,7 +159,7 @@ func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64,
 		wg.Go(func() {
 			meta := txn
 			b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node, LockTimeoutMicros: lockTimeout}, Ops: part}
-			err := db.layBatch(ctx, &b)
+			err := db.sendBatch(ctx, &b)
 			mu.Lock()
 			defer mu.Unlock()
 			writeTS = max(writeTS, meta.WriteTS)
@@ -160,15 +177,18 @@ func (db *DB) layIntents(ctx context.Context, txn kv.TxnMeta, lockTimeout int64,
 	return writeTS, first
 }
 
-// intentBatches divides writes into batches. Each fits into one command. A large batch ends with its index, because the engine
-// can ingest it only if no other intents lie between its keys.
-func intentBatches(ops []kv.Op, opsMax int) iter.Seq[[]kv.Op] {
+// ingestedOpsMin is the number of writes from which the engine may ingest a batch as a file.
+const ingestedOpsMin = 2000
+
+// spillBatches divides writes into batches. Each fits into one command. A large batch ends with its index, because the engine
+// can ingest it only if no recent writes lie between its keys.
+func spillBatches(ops []kv.Op, opsMax int) iter.Seq[[]kv.Op] {
 	return func(yield func([]kv.Op) bool) {
 		for len(ops) > 0 {
 			n, size := 0, 0
 			for n < len(ops) && n < opsMax {
 				size += len(ops[n].Key) + len(ops[n].Value)
-				if n > 0 && size > intentBatchBytes || n >= spanOps && !sameIndex(ops[n-1].Key, ops[n].Key) {
+				if n > 0 && size > spillBatchBytes || n >= ingestedOpsMin && !keys.SameIndex(ops[n-1].Key, ops[n].Key) {
 					break
 				}
 				n++
@@ -181,20 +201,20 @@ func intentBatches(ops []kv.Op, opsMax int) iter.Seq[[]kv.Op] {
 	}
 }
 
-// layBatch sends one batch, and sends it again if the answer is lost. This is safe before the coordinator tries to commit: no
-// other transaction can have turned the intents into versions. If another transaction has aborted this one, the range refuses the
+// sendBatch sends one batch, and sends it again if the answer is lost. This is safe before the coordinator tries to commit: no
+// other transaction can have committed the writes. If another transaction has aborted this one, the range refuses the
 // batch.
-func (db *DB) layBatch(ctx context.Context, b *kv.Batch) error {
+func (db *DB) sendBatch(ctx context.Context, b *kv.Batch) error {
 	for attempt := 0; ; attempt++ {
 		err := db.cfg.Sender.Send(ctx, b)
 		if _, large := errors.AsType[*kv.TooLargeError](err); large && len(b.Ops) > 1 {
 			// Intents also contain the anchor and earlier writes of their keys, so only the leaseholder knows their size.
 			first, second := *b, *b
 			first.Ops, second.Ops = b.Ops[:len(b.Ops)/2], b.Ops[len(b.Ops)/2:]
-			if err := db.layBatch(ctx, &first); err != nil {
+			if err := db.sendBatch(ctx, &first); err != nil {
 				return err
 			}
-			return db.layBatch(ctx, &second)
+			return db.sendBatch(ctx, &second)
 		}
 		if !kv.IsAmbiguous(err) || attempt == attemptsMax {
 			return err
@@ -206,7 +226,7 @@ func (db *DB) layBatch(ctx context.Context, b *kv.Batch) error {
 }
 
 // forgetWrites empties the buffer, but keeps the earlier writes in the undo list. A rollback to an earlier savepoint then
-// restores the previous write of a key to the buffer, and the sequence number of the key's intent is ignored. A key that no
+// restores the previous write of a key to the buffer, and the sequence number of the key's stored write is ignored. A key that no
 // rollback can restore to the buffer needs no undo entry any more.
 func (b *writeBuffer) forgetWrites() {
 	restorable := map[string]bool{}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"math"
 	"slices"
 	"sort"
@@ -24,14 +25,14 @@ type temporaryWrites struct {
 	states []temporaryState
 	// ts is the timestamp of the writes.
 	ts hlc.Timestamp
-	// recent has the keys of the latest writes without values, for WroteSince.
-	recent writeBuffer
 }
 
 // temporaryState is the state for the sequence numbers from one on, up to that of the next state.
 type temporaryState struct {
 	from uint32
 	tree *temporary.Tree
+	// written has the kv.OwnWrites of each key that the transaction has written.
+	written *temporary.Tree
 }
 
 // IsTemporary reports whether a key belongs to Options.Temporary.
@@ -51,7 +52,6 @@ func (w *temporaryWrites) rollback(store *temporary.Store, seq uint32) {
 		w.end(store, false)
 	} else {
 		w.drop(keep, len(w.states))
-		w.recent.rollback(seq)
 	}
 }
 
@@ -72,20 +72,13 @@ func (w *temporaryWrites) end(store *temporary.Store, commit bool) {
 func (w *temporaryWrites) drop(from, to int) {
 	for _, s := range w.states[from:to] {
 		s.tree.Release()
+		s.written.Release()
 	}
 	w.states = slices.Delete(w.states, from, to)
 }
 
 // release frees what only the released savepoint seq has needed.
 func (w *temporaryWrites) release(seq uint32, open savepointList) {
-	if len(w.states) == 0 {
-		return
-	}
-	if len(open) == 0 {
-		w.recent.clearUndo()
-	} else {
-		w.recent.trimUndo(seq, open.last())
-	}
 	if at := w.stateAt(seq); at >= 0 && at+1 < len(w.states) {
 		if i, _ := slices.BinarySearch(open, w.states[at].from); i == len(open) || open[i] >= w.states[at+1].from {
 			w.drop(at, at+1)
@@ -110,52 +103,62 @@ func (t *Txn) writeTemporary(ctx context.Context, w Write) error {
 			return err
 		}
 	}
-	note := bufferedWrite{key: w.Key, seq: nextSeq(&t.meta), amendment: w.Amend}
-	tree, err := t.writableTree()
+	seq := nextSeq(&t.meta)
+	s, err := t.writableState()
 	if err == nil && w.Delete {
-		err = tree.Delete(w.Key)
+		err = s.tree.Delete(w.Key)
 	} else if err == nil {
-		err = tree.Put(w.Key, w.Value, t.temp.ts)
+		err = s.tree.Put(w.Key, w.Value, t.temp.ts)
 	}
-	if err != nil {
+	if err != nil || w.Amend {
 		return err
 	}
-	recent := &t.temp.recent
-	if w.Amend {
-		old, _ := recent.get(w.Key)
-		note.amendedSeq = old.changeSeq()
-	} else {
-		t.writes++
+	t.writes++
+	own, err := t.temp.ownWrites(w.Key)
+	own = own.Then(kv.OwnWrites{Changed: seq, Deleted: w.Delete})
+	note := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(make([]byte, 0, 9), own.Changed), own.Replaced)
+	if own.Deleted {
+		note = append(note, 1)
 	}
-	if recent.size+recent.undoSize > recentBytesMax {
-		t.noteSpill(recent)
-		recent.reset()
-	}
-	if !w.Delete {
-		note.value = []byte{} // not a deletion
-	}
-	recent.put(note, t.savepoints)
-	return nil
+	return cmp.Or(err, s.written.Put(w.Key, note, 0))
 }
 
-// recentBytesMax is the size at which temporaryWrites.recent starts again. This counts as a spill.
-const recentBytesMax = 4 << 20
+// ownWrites describes the writes of a key.
+func (w *temporaryWrites) ownWrites(key []byte) (own kv.OwnWrites, err error) {
+	if len(w.states) == 0 {
+		return own, nil
+	}
+	note, _, err := w.states[len(w.states)-1].written.Get(key)
+	if note != nil {
+		own = kv.OwnWrites{Changed: binary.BigEndian.Uint32(note), Replaced: binary.BigEndian.Uint32(note[4:]), Deleted: len(note) > 8}
+	}
+	return own, err
+}
 
-// writableTree returns a state that no savepoint needs, for the write with the latest sequence number.
-func (t *Txn) writableTree() (tree *temporary.Tree, err error) {
+// eachWritten calls visit for the written keys in a span, until it returns false.
+func (w *temporaryWrites) eachWritten(span keys.Span, visit func(key []byte) bool) error {
+	if len(w.states) == 0 {
+		return nil
+	}
+	return w.states[len(w.states)-1].written.Scan(span, false, func(key, _ []byte, _ hlc.Timestamp) bool { return visit(key) })
+}
+
+// writableState returns a state that no savepoint needs, for the write with the latest sequence number.
+func (t *Txn) writableState() (s temporaryState, err error) {
 	w := &t.temp
 	if n := len(w.states); n == 0 {
-		if tree, err = t.opts.Temporary.Begin(); err != nil {
-			return nil, err
+		if s.tree, err = t.opts.Temporary.Begin(); err != nil {
+			return s, err
 		}
-		w.ts = t.db.cfg.Clock.Now()
+		s.written, w.ts = t.opts.Temporary.NewTree(), t.db.cfg.Clock.Now()
 	} else if last := w.states[n-1]; last.from > t.savepoints.last() {
-		return last.tree, nil
+		return last, nil
 	} else {
-		tree = last.tree.Clone()
+		s.tree, s.written = last.tree.Clone(), last.written.Clone()
 	}
-	w.states = append(w.states, temporaryState{t.meta.Seq, tree})
-	return tree, nil
+	s.from = t.meta.Seq
+	w.states = append(w.states, s)
+	return s, nil
 }
 
 // temporaryTree returns the state that the read sees.

@@ -35,6 +35,8 @@ type Options struct {
 	NoJointCommit bool
 	// LockTimeout limits each wait for a lock. 0 means no limit.
 	LockTimeout time.Duration
+	// BufferKeys is the number of keys at which the write buffer spills. 0 means DefaultBufferKeys.
+	BufferKeys int
 	// Reserve is called before the buffered writes need n more bytes. The memory is reserved until the end of the transaction. If
 	// Reserve returns an error, the write fails. May be nil.
 	Reserve func(n int64) error
@@ -84,9 +86,8 @@ type Txn struct {
 	reads    readSet
 	// parent is set if this is a fork of a transaction.
 	parent *Txn
-	// spilled has the keys of intents that were written before the commit.
-	spilled intentSet
-	bulk    bulkWrites
+	stored storedWrites
+	bulk   bulkWrites
 	// claims are in the order of their writes.
 	claims     []claim
 	entry      registryEntry
@@ -99,7 +100,6 @@ type Txn struct {
 	floor      hlc.Maximum   // first permitted commit timestamp (CommitNotBefore)
 	committer  committer
 	commitTS   hlc.Timestamp
-	resolution Resolution
 
 	mem arena // memory for the keys of locks and reads
 
@@ -132,7 +132,6 @@ func (db *DB) Begin(opts Options) *Txn {
 	}
 	t.meta = kv.TxnMeta{
 		ID: db.newID(), StartTS: now, Isolation: opts.Isolation, GatewayNode: db.cfg.Node,
-		IgnoredSeqs: t.meta.IgnoredSeqs[:0],
 	}
 	t.setReadTS(now)
 	if !opts.AsOf.IsZero() {
@@ -199,7 +198,7 @@ func (t *Txn) reset() {
 	t.locks.forget()
 	t.endCalls()
 	t.reads.reset()
-	t.spilled.reset()
+	t.stored.reset()
 	t.mem.reset()
 	t.snapshot.mem.reset()
 	t.snapshot.binding, t.snapshot.certainty, t.snapshot.stale = provisional, open, false
@@ -207,7 +206,7 @@ func (t *Txn) reset() {
 	t.endMarks()
 	t.writes = 0
 	t.trace, t.deadline, t.locks.validUntil, t.locks.verifiedAt = nil, 0, 0, 0
-	t.committer.staging, t.commitTS, t.resolution = notStaged, 0, Resolution{}
+	t.committer.staging, t.commitTS = notStaged, 0
 	t.committer.end = kv.EndTxn{}
 	t.floor.Store(0)
 	t.scratch.batch, t.scratch.spillOps = kv.Batch{Ops: t.scratch.batch.Ops[:0]}, nil
@@ -217,7 +216,6 @@ func (t *Txn) reset() {
 	if cap(t.scratch.value) > 64<<10 {
 		t.scratch.value = nil
 	}
-	t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]
 }
 
 // ID returns the transaction's id.
@@ -234,11 +232,11 @@ func (t *Txn) CommitTimestamp() hlc.Timestamp { return t.commitTS }
 
 // Used reports whether the transaction has read, locked or written anything.
 func (t *Txn) Used() bool {
-	return t.snapshot.binding == fixed || t.locks.requested || t.buf.len() > 0 || !t.spilled.empty() || t.WroteTemporary()
+	return t.snapshot.binding == fixed || t.locks.requested || t.buf.len() > 0 || !t.stored.empty() || t.WroteTemporary()
 }
 
 // HasWrites reports whether the transaction has written keys of the cluster.
-func (t *Txn) HasWrites() bool { return t.buf.len() > 0 || !t.spilled.empty() }
+func (t *Txn) HasWrites() bool { return t.buf.len() > 0 || !t.stored.empty() }
 
 // Traceless reports whether the transaction has no writes and no locks, and is unknown to other transactions. Its commit sends
 // nothing.
@@ -264,6 +262,9 @@ func (t *Txn) SetIsolation(i kv.Isolation) { t.opts.Isolation, t.meta.Isolation 
 // SetLockTimeout limits each later wait for a lock. 0 means no limit.
 func (t *Txn) SetLockTimeout(d time.Duration) { t.opts.LockTimeout = d }
 
+// SetBufferKeys sets Options.BufferKeys.
+func (t *Txn) SetBufferKeys(n int) { t.opts.BufferKeys = n }
+
 // SetTrace makes the transaction count the costs of its requests in tr. nil ends this.
 func (t *Txn) SetTrace(tr *kv.Trace) { t.trace = tr }
 
@@ -273,13 +274,6 @@ func (t *Txn) SetReadOnly(readOnly bool) { t.opts.ReadOnly = readOnly }
 // SetSiblings sets the transactions that cannot continue while this one waits, for the detection of deadlocks (kv.TxnMeta). The
 // Txn keeps the slice.
 func (t *Txn) SetSiblings(ids []kv.TxnID) { t.meta.Siblings = ids }
-
-// ReadFor says that this read-only transaction reads for another one, which waits for it. It then counts as the older one, so
-// it moves the intents of the other out of its way, also at SERIALIZABLE. It must be called before the first read.
-func (t *Txn) ReadFor(other *Txn) {
-	t.meta.StartTS = min(t.meta.StartTS, other.meta.StartTS-1)
-	t.meta.Siblings = append([]kv.TxnID{other.meta.ID}, other.meta.Siblings...)
-}
 
 // SetWindow limits the commit timestamp. A commit after the end of the window fails with a *kv.RetryError whose reason is
 // kv.RetryLate. The transaction then stays open and can be committed with another window. The commit timestamp is also not before
@@ -334,6 +328,12 @@ func (l savepointList) last() uint32 {
 	return 0
 }
 
+// before returns the latest savepoint whose rollback would undo the write or lock seq, or zero.
+func (l savepointList) before(seq uint32) uint32 {
+	n, _ := slices.BinarySearch(l, seq)
+	return l[:n].last()
+}
+
 // RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays.
 func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
@@ -355,8 +355,10 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.meta.Seq == s.seq {
 		return nil
 	}
-	if !t.spilled.empty() {
-		t.meta.IgnoredSeqs = append(t.meta.IgnoredSeqs, kv.SeqRange{From: s.seq + 1, To: t.meta.Seq})
+	if t.stored.lastSeq > s.seq {
+		if err := t.rollBackStored(ctx, s.seq); err != nil {
+			return err
+		}
 	}
 	return t.UnlockSince(ctx, s.seq)
 }
@@ -405,7 +407,7 @@ func (t *Txn) abandon() {
 	if t.status == statusOpen {
 		t.status = statusAborted
 		t.db.metrics.Aborted.Add(1)
-		if t.meta.Anchor != nil && t.spilled.empty() {
+		if t.meta.Anchor != nil && t.stored.empty() {
 			// The transaction that aborted this one has left a record. Remove it soon.
 			t.db.submit(cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, record: true})
 		}
@@ -439,8 +441,10 @@ func (t *Txn) Restart(ctx context.Context, cause error) error {
 		t.deadline, t.committer.staging = 0, notStaged
 		t.endMarks()
 		t.meta.Epoch++
-		t.meta.IgnoredSeqs = t.meta.IgnoredSeqs[:0]
-		if t.spilled.empty() {
+		if t.stored.rollback(0); t.meta.Spilled { // spilled versions have no epoch
+			t.meta.Ignore(kv.SeqRange{To: t.meta.Seq})
+		}
+		if t.stored.empty() {
 			t.meta.Anchor = nil
 		}
 		t.meta.WriteTS = 0

@@ -890,7 +890,7 @@ func TestLargeTransaction(t *testing.T) {
 func TestResolutionOverRanges(t *testing.T) {
 	const rows = 24_000
 	ctx := t.Context()
-	c := newCluster(t, txn.Config{BufferBytesMax: 256 << 10, IntentsMax: 10}, "tablk", "tablr")
+	c := newCluster(t, txn.Config{BufferBytesMax: 256 << 10}, "tablk", "tablr")
 	require.NoError(t, c.db.Run(ctx, serializable, func(ctx context.Context, tx *txn.Txn) error {
 		for i := range rows {
 			if err := write(ctx, tx, fmt.Sprintf("tabl%c%07d", 'a'+i%26, i), "v"); err != nil {
@@ -1186,7 +1186,7 @@ func TestWideRows(t *testing.T) {
 		counts = counts[:1]
 	}
 	for _, rows := range counts {
-		for _, cfg := range []txn.Config{{}, {IntentsMax: 2}} {
+		for _, cfg := range []txn.Config{{}, {}} {
 			c := newCluster(t, cfg)
 			wide := strings.Repeat("v", 52<<20/rows)
 			for range 2 { // the second transaction meets intents that are being resolved
@@ -1298,7 +1298,7 @@ func TestUndoMemory(t *testing.T) {
 // notice that another transaction has changed such a row.
 func TestLockBetweenOwnIntents(t *testing.T) {
 	ctx := t.Context()
-	c := newCluster(t, txn.Config{BufferBytesMax: 1, IntentsMax: 1})
+	c := newCluster(t, txn.Config{BufferBytesMax: 1})
 	tableKey := func(s string) []byte { return append(keys.TablePrefix(nil, keys.FirstUserTable), s...) }
 	c.put(string(tableKey("a")[1:]), "old")
 	tx := c.db.Begin(committed)

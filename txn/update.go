@@ -18,7 +18,7 @@ func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byt
 	w, buffered := t.buf.get(key)
 	if !buffered {
 		// Spill now and not after the write, because the next call probably has the same key.
-		if t.buf.size >= min(updateBufferBytes, t.db.cfg.BufferBytesMax) || t.buf.len() >= bufferWritesSpilled {
+		if t.buf.size >= updateBufferBytes || t.bufferIsFull() {
 			if err := t.spill(ctx); err != nil {
 				return err
 			}

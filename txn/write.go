@@ -15,7 +15,7 @@ type Write struct {
 	// Blind says that the caller knows the key to be absent, or to exist if it is deleted. The commit may then write the key without
 	// a read. Nothing verifies this, and only statistics depend on it.
 	Blind bool
-	// Amend marks a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and WroteSince.
+	// Amend marks a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and LastWrite.
 	Amend bool
 	// Claimant, if set, makes the write a claim: the key must not exist (claim.go). If it does, the error of Claimant is the result of
 	// this call, of a later one, or of Commit. The caller must then roll back to a savepoint before its first unverified claim.
@@ -34,7 +34,7 @@ func (t *Txn) Write(ctx context.Context, w Write) (err error) {
 	if err := t.db.checkKey(len(w.Key)); err != nil {
 		return err
 	}
-	b := bufferedWrite{key: w.Key, value: w.Value, blind: w.Blind, amendment: w.Amend}
+	b := bufferedWrite{key: w.Key, value: w.Value, blind: w.Blind}
 	if w.Delete {
 		b.value = nil
 	} else if b.value == nil {
@@ -52,7 +52,7 @@ func (t *Txn) Write(ctx context.Context, w Write) (err error) {
 	}
 	if b.seq = nextSeq(&t.meta); w.Amend {
 		old, _ := t.buf.get(w.Key)
-		b.amendedSeq = old.changeSeq()
+		b.Amendment, b.Amended = true, old.Changed(old.seq)
 	} else {
 		t.writes++
 	}
@@ -104,17 +104,8 @@ func (t *Txn) admit(size int64) error {
 
 // spillIfFull follows each write. bulk is its Write.Bulk.
 func (t *Txn) spillIfFull(ctx context.Context, bulk bool) error {
-	limit := bufferWritesMax
 	switch {
-	case !t.spilled.empty() || t.bulk.first != 0:
-		limit = bufferWritesSpilled
-	case bulk && !t.spilled.crowded:
-		limit = bufferWritesAlone
-	case bulk && len(t.marks) == 0:
-		limit = bufferWritesCrowded
-	}
-	switch {
-	case t.buf.size <= t.db.cfg.BufferBytesMax && t.buf.len() < limit:
+	case !t.bufferIsFull():
 		return nil
 	case t.bulk.ownsBuffer:
 		return t.spillInBackground(ctx)
@@ -124,17 +115,13 @@ func (t *Txn) spillIfFull(ctx context.Context, bulk bool) error {
 	return t.spill(ctx)
 }
 
-// These limits replace bufferWritesMax for bulk writes. A commit in one phase writes each row once. But it is one log entry, for which
-// the other commits of its range wait.
-const bufferWritesAlone, bufferWritesCrowded = 100_000, 16_000
+func (t *Txn) bufferIsFull() bool {
+	return t.buf.size > t.db.cfg.BufferBytesMax || t.buf.len() >= cmp.Or(t.opts.BufferKeys, DefaultBufferKeys)
+}
 
-// bufferWritesMax is the number of writes at which the buffer spills, however small they are. Until then, each updated row
-// also takes a lock in the memory of its leaseholder.
-const bufferWritesMax = 50_000
-
-// bufferWritesSpilled is the same limit for a transaction that needs intents anyway. A large buffer has no further benefit then,
-// and a small one stays in the processor's cache.
-const bufferWritesSpilled = spillersMax * intentBatchOps
+// DefaultBufferKeys is the number of keys at which the buffer spills, however small they are. A commit from the buffer is one log entry,
+// for which the other commits of its range wait. A small buffer also stays in the processor's cache.
+const DefaultBufferKeys = 16_000
 
 // rowBytesMax is the maximum size of a key-value pair, because it must fit into a log entry.
 const rowBytesMax = 16 << 20

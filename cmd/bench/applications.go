@@ -34,7 +34,7 @@ func (c *config) applicationSuites() []suite {
 	// The shop has 400 MB of rows and index entries.
 	uncached := c.applicationSuite(shop, "uncached-shop", 1, 0, 0)
 	uncached.cache = fmt.Sprint(max(c.scaled(40), 4), "MB")
-	return append(suites, uncached)
+	return append(suites, uncached, c.backfillSuite(shop))
 }
 
 // applicationSuite has a line for each script. goal applies to each of them, and meanGoal to their geometric mean.

@@ -29,12 +29,14 @@ commit;
 insert into hot values (1, 1) on conflict (id) do update set n = hot.n + 1;
 
 === a filter that a parameter switches off
+-- beside: update orders set customer = customer + 1 where id % 2 = 0
 create table orders(id int primary key, customer int); insert into orders select g, g % 20000 from generate_series(1, 200000) g; create index on orders(customer);
 --- optional-filter 1 0.5
 \set c random(1, 20000)
 select * from orders where (:c::int is null or customer = :c);
 
 === two arrays on one index
+-- beside: insert into member select g % 20000, -g from generate_series(1, 100000) g
 create table member(team int, person int, primary key (team, person)); insert into member select g % 20000, g from generate_series(1, 50000) g;
 --- two-arrays 1 0.5
 select count(*) from member where team = any (array(select generate_series(1, 700))) and person = any (array(select generate_series(1, 700)));
@@ -65,6 +67,7 @@ insert into profile select g, now(), (select string_agg(md5(g::text || h), '') f
 update profile set seen = now() where id = :i;
 
 === an outbox with random keys after 100000 jobs
+-- beside: insert into outbox select from generate_series(1, 100000)
 create table outbox(id uuid primary key default gen_random_uuid(), created timestamptz not null default clock_timestamp()); create index on outbox(created);
 select 'insert into outbox select from generate_series(1, 5000)', 'delete from outbox' from generate_series(1, 20) \gexec
 --- outbox 1 0.5
@@ -85,12 +88,14 @@ select 'update gauge set v = (random() * 1e6)::int' from generate_series(1, 500)
 select id from gauge order by v desc limit 50;
 
 === the second column of an index
+-- beside: delete from t where id % 2 = 0
 create table t(id int primary key, kind int, code int); insert into t select g, g % 5, g from generate_series(1, 200000) g; create index on t(kind, code);
 --- second-column 1 0.5
 \set c random(1, 200000)
 select * from t where code = :c;
 
 === queries that ORMs and reports send
+-- beside: insert into purchase select -g, g % 19990 + 1, 'done', timestamptz '2026-01-01' + g * interval '2 minutes', 1 from generate_series(1000001, 1100000) g
 create table customer(id int primary key, email text unique, country int, tags int[], profile jsonb);
 insert into customer select g, 'user' || g || '@example.com', g % 50, array[g % 100, g % 1013], jsonb_build_object('plan', g % 5, 'ref', g) from generate_series(1, 20000) g;
 create table purchase(id int primary key, customer int references customer, status text, created timestamptz, total numeric, deleted timestamptz);

@@ -43,6 +43,7 @@ func (c *config) loadSuites() []suite {
 			step{statement: "analyze sale"},
 			step{"bulk-index", 0.7, "create index on sale (customer)"},
 			step{"bulk-update", 0.7, "update sale set amount = amount + 1 where id % 10 = 0"},
+			step{"bulk-update-indexed", 0.7, "update sale set customer = customer + 1 where id % 10 = 1"},
 			step{"bulk-delete", 0.5, deleteSales},
 			step{"bulk-delete-then-count", 0, "select count(*) from sale"},
 		),

@@ -63,6 +63,7 @@ func (c *config) suites() []suite {
 	return slices.Concat(
 		c.applicationSuites(),
 		c.loadSuites(),
+		c.largeSuites(),
 		c.cliffSuites(),
 		[]suite{c.migrationSuite(), c.pgbenchSuite(), c.ycsbSuite(), c.tpchSuite(), c.clusterPgbenchSuite(), c.pinnedSuite(), c.clusterYCSBSuite()},
 		c.searchSuites(),

@@ -57,6 +57,22 @@ const (
 	// TrustPremises lets a transaction rely on an undecided version without checking that its commit has succeeded. Random
 	// faults rarely hit this moment, so a scenario in spanlitetest/suite/testcluster detects it.
 	TrustPremises Mutation = "trust-premises"
+	// PassUnpushed lets a reader pass spilled versions although their transaction can still commit below its snapshot.
+	PassUnpushed Mutation = "pass-unpushed"
+	// UseProvisionalTime shows a spilled version from its provisional timestamp on, instead of from its commit.
+	UseProvisionalTime Mutation = "use-provisional-time"
+	// MissSpilledChanges searches for changes only by the stored timestamps of versions.
+	MissSpilledChanges Mutation = "miss-spilled-changes"
+	// IgnoreSpilledLocks grants locks on keys that other transactions have spilled.
+	IgnoreSpilledLocks Mutation = "ignore-spilled-locks"
+	// KeepRolledBackSpills commits spilled versions that were rolled back to a savepoint.
+	KeepRolledBackSpills Mutation = "keep-rolled-back-spills"
+	// DropEarlierLocks lets a spilled version replace a lock from before a savepoint, which a rollback then releases.
+	DropEarlierLocks Mutation = "drop-earlier-locks"
+	// SplitWithoutSpills gives the right side of a split the spilled versions, but not the outcomes of their transactions.
+	SplitWithoutSpills Mutation = "split-without-spills"
+	// TidyVoidVersions rewrites aborted and rolled back versions like committed ones.
+	TidyVoidVersions Mutation = "tidy-void-versions"
 	// TrustStores accepts a store that lacks a start of its node, or a part of one.
 	TrustStores Mutation = "trust-stores"
 	// DropUnmatchedRows turns an outer join into an inner join below IS NULL, as it may below IS NOT NULL.
@@ -75,4 +91,6 @@ var Mutations = []Mutation{
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
 	NarrowInterval, SkipWait, SkipSnapshotWait,
+	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
+	TidyVoidVersions,
 }

@@ -7,7 +7,7 @@
 //
 //	0x01 name                     store-local: identity, format version, clock bound
 //	0x02 rangeID(8) suffix        range-local by id: applied state, descriptor, GC
-//	                              threshold, replica tombstone; never split
+//	                              threshold, spills, replica tombstone
 //	0x03 escaped(key)             durable intent on key (addressed)
 //	0x04 escaped(anchor) txnID    transaction record (addressed by its anchor key)
 //	0x04 escaped(key) txnID u8    durable lock of a prepared transaction on key,
@@ -252,6 +252,30 @@ func (s Span) Overlaps(o Span) bool {
 		return s.Contains(o.Start)
 	}
 	return bytes.Compare(s.Start, o.End) < 0 && bytes.Compare(o.Start, s.End) < 0
+}
+
+// SameIndex reports whether two keys are in the same index. All keys outside of tables count as one index.
+func SameIndex(a, b Key) bool {
+	inIndex := func(k Key) bool { return len(k) >= IndexPrefixLen && k[0] == regionTable }
+	if !inIndex(a) || !inIndex(b) {
+		return inIndex(a) == inIndex(b)
+	}
+	return string(a[:IndexPrefixLen]) == string(b[:IndexPrefixLen])
+}
+
+// JoinByIndex sorts spans in place, and joins those that overlap or begin in the same index. No span may be a single key.
+func JoinByIndex(spans []Span) []Span {
+	slices.SortFunc(spans, func(a, b Span) int { return bytes.Compare(a.Start, b.Start) })
+	joined := spans[:0]
+	for _, s := range spans {
+		switch n := len(joined) - 1; {
+		case n < 0 || !SameIndex(joined[n].Start, s.Start) && !joined[n].Overlaps(s):
+			joined = append(joined, s)
+		case bytes.Compare(s.End, joined[n].End) > 0:
+			joined[n].End = s.End
+		}
+	}
+	return joined
 }
 
 // ReplicatedSpans returns the engine spans that make up a replica of range id with the global span [start, end). They are spans

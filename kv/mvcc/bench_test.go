@@ -55,11 +55,11 @@ func BenchmarkGet(b *testing.B) {
 			e := benchEngine(b, 1)
 			var key keys.Key
 			o := ReadOptions{TS: 5000, NoIntents: mode != "intent-lookup"}
-			c := NewCursor(e)
+			c := NewCursor(e, noSpills)
 			for i := range b.N {
 				if mode != "hit-reused" {
 					_ = c.Close()
-					c = NewCursor(e)
+					c = NewCursor(e, noSpills)
 				}
 				key = benchKey(key[:0], i*7919%benchRows)
 				if mode == "miss" {
@@ -113,7 +113,7 @@ func BenchmarkScan(b *testing.B) {
 					_ = it.Close()
 					continue
 				}
-				c := NewCursor(e)
+				c := NewCursor(e, noSpills)
 				so := ScanOptions{ReadOptions: ReadOptions{TS: 5000, NoIntents: true}, Reverse: bc.reverse, MaxBytes: 1 << 20}
 				from, to := start, end
 				for {

@@ -63,7 +63,7 @@ func TestResolveSpanAsSingles(t *testing.T) {
 
 // dump returns the intents.
 func (h *history) dump() (out []string) {
-	c := NewCursor(h.e)
+	c := NewCursor(h.e, noSpills)
 	require.NoError(h.t, ScanIntents(c, keys.Key("k"), keys.Key("l"), func(i *Intent) bool {
 		out = append(out, fmt.Sprintf("%x %x@%d %v %v", i.Key, i.Txn.ID[:1], i.Txn.WriteTS, i.Writes, i.Passed))
 		return true
@@ -94,7 +94,7 @@ func TestSurvey(t *testing.T) {
 				DeleteRange(w, key(r.IntN(n)), key(n), 7, &h.stats)
 			}
 		})
-		plain, surveyed := NewCursor(h.e), NewCursor(h.e)
+		plain, surveyed := NewCursor(h.e, noSpills), NewCursor(h.e, noSpills)
 		require.NoError(t, surveyed.Survey(n, key))
 		for i := range n {
 			a, errA := plain.Get(key(i), &ReadOptions{TS: 9, Txn: txn})

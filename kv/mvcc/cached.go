@@ -8,13 +8,13 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
-// This file has the reads from the row cache. The cache has only the newest version of each key, and no range tombstones. Each
-// read here does as much as the cache can answer, and leaves the rest to the iterator.
+// This file has the reads from the row cache. The cache has only the newest version of each key, and the one below a spilled
+// version. It has no range tombstones. Each read here does as much as the cache can answer, and leaves the rest to the iterator.
 
 // NewCachedCursor is like NewCursor, but the cursor also reads the row cache, which shows the present state. The caller must keep
 // commits away from the keys that it reads, as latches do. Commits that only add versions above the timestamp of a read do no harm.
-func NewCachedCursor(e *storage.Engine) *Cursor {
-	c := NewCursor(e)
+func NewCachedCursor(e *storage.Engine, spills *Spills) *Cursor {
+	c := NewCursor(e, spills)
 	c.cached, c.gaps = e, e.Gaps()
 	return c
 }
@@ -69,12 +69,36 @@ func isEmpty(s keys.Span) bool { return bytes.Compare(s.Start, s.End) >= 0 }
 // scanCached scans the first part of a span, and returns the rest.
 func (s *scan) scanCached(span keys.Span) (rest keys.Span, err error) {
 	rest = s.c.cachedEntries(span, s.o.Reverse, s.c.waste.emptyPage, func(e *rowcache.Entry) (more bool) {
-		if e.TS <= s.o.TS {
+		if !isPlain(e.Value) {
+			more, err = s.scanSpilled(e)
+		} else if e.TS <= s.o.TS {
 			more, err = s.scanEntry(e)
 		}
 		return more
 	})
 	return rest, err
+}
+
+// scanSpilled is scanEntry for a spilled version. It returns false without an error if the iterator must read the key. The iterator also
+// reports the errors of interpret, at the right row.
+func (s *scan) scanSpilled(e *rowcache.Entry) (more bool, err error) {
+	c, o := s.c, &s.o.ReadOptions
+	ts, v, err := c.interpret(e.Key, e.TS, e.Value, o)
+	if err == nil && (v == nil || ts > s.horizon) {
+		older, known := e.Older()
+		if !known {
+			return false, nil
+		}
+		if c.waste.passed(e.Key, c.isVoid(e.TS, e.Value)); older.TS == 0 {
+			return true, nil
+		}
+		ts, v, err = c.interpret(e.Key, older.TS, older.Value, o)
+	}
+	if v == nil || ts > o.TS || err != nil {
+		return false, nil
+	}
+	e.TS, e.Value = ts, v
+	return s.scanEntry(e)
 }
 
 // scanEntry handles the newest version of a key, which is at or below the scan's timestamp.
@@ -92,7 +116,7 @@ func (s *scan) scanEntry(e *rowcache.Entry) (more bool, err error) {
 	case done || skip || err != nil:
 		w.live(e.Key)
 	case deleted:
-		w.dead(e.Key)
+		w.deleted(e.Key, e.TS)
 	default:
 		w.row(e.Key, value)
 		done, err = s.emit(e.Key, value, e.TS)

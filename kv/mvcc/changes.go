@@ -17,12 +17,17 @@ const unchangedMin = 200
 // scanChanges is like scanForward for ScanOptions.Changes. It skips the blocks of the engine that have no version above Since, so
 // its cost depends on the number of changes and not on the size of the span.
 func (s *scan) scanChanges(span keys.Span) (err error) {
+	o := &s.o.ReadOptions
+	from := s.c.earliestChange(span, s.o.Since, s.horizon, o)
+	if o.Txn != nil && s.c.Spills.IsPending(o.Txn.ID) {
+		from = min(from, s.c.Spills.Get(o.Txn.ID).First-1)
+	}
 	// The clone sees the same state as the iterator that has read the intents.
 	it, err := s.c.it.Clone(pebble.CloneOptions{IterOptions: &pebble.IterOptions{
 		LowerBound:      storage.AppendKey(nil, span.Start),
 		UpperBound:      storage.AppendKey(nil, span.End),
 		KeyTypes:        s.c.o.KeyTypes,
-		PointKeyFilters: storage.TimeFilter(s.o.Since, s.horizon),
+		PointKeyFilters: storage.TimeFilter(from, o.ceiling()),
 	}})
 	if err != nil {
 		return storage.ReadError(err)
@@ -44,7 +49,7 @@ func (s *scan) scanChanges(span keys.Span) (err error) {
 			valid = it.Next()
 			continue
 		}
-		key, ts, err := splitVersion(it.Key())
+		key, ts, v, err := s.c.versionAt(it, o)
 		if err != nil {
 			return err
 		}
@@ -53,15 +58,15 @@ func (s *scan) scanChanges(span keys.Span) (err error) {
 		case done || err != nil:
 			return err
 		case skip:
-		case ts <= s.o.Since:
-			unchanged++
-		case ts > s.horizon:
+		case v == nil || ts > s.horizon:
 			valid = it.Next()
 			continue
+		case ts <= s.o.Since && ts != 0:
+			unchanged++
 		case ts > s.o.TS:
 			return uncertain(key, ts)
 		default:
-			if done, err := s.emitVersion(it); done || err != nil {
+			if v, deleted, err := payload(key, v); err != nil || s.emitChange(key, v, ts, deleted) {
 				return err
 			}
 		}
@@ -91,23 +96,6 @@ func (s *scan) refuseRangeTombstones(it *pebble.Iterator) error {
 		}
 	}
 	return nil
-}
-
-// emitVersion emits the version at the position of it, which may be a tombstone.
-func (s *scan) emitVersion(it *pebble.Iterator) (done bool, err error) {
-	key, ts, err := splitVersion(it.Key())
-	if err != nil {
-		return true, err
-	}
-	stored, err := it.ValueAndErr()
-	if err != nil {
-		return true, storage.ReadError(err)
-	}
-	value, deleted, err := payload(it.Key(), stored)
-	if err != nil {
-		return true, err
-	}
-	return s.emitChange(key, value, ts, deleted), nil
 }
 
 // emitChange is like emit for ScanOptions.Changes.

@@ -36,7 +36,7 @@ func checkChanges(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txn
 		return c.start < end && start < c.end && o.Since < c.ts && c.ts <= o.horizon()
 	})
 
-	c := NewCursor(e)
+	c := m.cursor(e, false)
 	defer func() { require.NoError(t, c.Close()) }()
 	got := byKey(old)
 	for from := keys.Key(start); from != nil; {

@@ -3,6 +3,7 @@ package mvcc
 import (
 	"bytes"
 	"cmp"
+	"math"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -19,6 +20,10 @@ import (
 // first read. The exception is a look-up of a single intent, which sees the present state; the caller has a latch on the key. The
 // same holds for all reads that the row cache answers (NewCachedCursor). One goroutine uses a cursor for one request and then closes it.
 type Cursor struct {
+	// Spills has the transactions with spilled versions in the range.
+	Spills *Spills
+	// Progress adds what the leaseholder has learned about them, and about the writers of intents. It must not change.
+	Progress map[kv.TxnID]Progress
 	// Committed, if set, returns the transaction of an unresolved intent if it is known to have committed, and nil otherwise. Its
 	// WriteTS is the commit timestamp. Reads treat such an intent as a version.
 	Committed func(*Intent) *kv.TxnMeta
@@ -43,10 +48,11 @@ type Cursor struct {
 
 	bounded    bool // the iterator has bounds
 	rangeKeys  bool // the iterator returns range tombstones
-	metIntents bool // the last Get or Scan has found an intent
-	// unresolved counts the intents that the last Scan treated as versions. firstUnresolved describes the first of them.
-	unresolved      int
-	firstUnresolved kv.Conflict
+	metIntents bool // the last Get or Scan has found an intent, or a spilled version of the reader
+	// writers caches the last results of writerOf. The rows of a table usually come from a few large transactions.
+	writers [4]writer
+	// ownSeq is the sequence number of the last own write that interpret has returned.
+	ownSeq uint32
 
 	gaps  gaps.View
 	waste waste
@@ -68,10 +74,10 @@ type Cursor struct {
 
 var cursors = sync.Pool{New: func() any { return new(Cursor) }}
 
-// NewCursor returns a cursor on r. It does not access r before the first read.
-func NewCursor(r storage.Reader) *Cursor {
+// NewCursor returns a cursor on r, for the keys of the range that has the given Spills. It does not access r before the first read.
+func NewCursor(r storage.Reader, spills *Spills) *Cursor {
 	c := cursors.Get().(*Cursor)
-	c.r = r
+	c.r, c.Spills = r, spills
 	return c
 }
 
@@ -98,6 +104,8 @@ func (c *Cursor) Close() error {
 	}
 	c.r, c.it, c.Committed, c.bare = nil, nil, nil, keys.Span{}
 	c.cached, c.gaps, c.visited = nil, gaps.View{}, 0
+	c.Spills, c.Progress = nil, nil
+	clear(c.writers[:])
 	clear(c.vacant)
 	c.vacant = c.vacant[:0]
 	c.bounded, c.rangeKeys, c.ExpectsKeys, c.Filtered = false, false, false, 0
@@ -183,7 +191,10 @@ type ReadOptions struct {
 	// UncertaintyLimit is the end of the uncertainty interval. A version in (TS, UncertaintyLimit] causes an UncertaintyError. If
 	// the limit is at or below TS, there is no uncertainty.
 	UncertaintyLimit hlc.Timestamp
-	// Txn is the reading transaction, or nil. It sees its own intents of the same epoch at any timestamp.
+	// Snapshot is for a read of the newest versions. It passes a spilled version whose transaction will commit above Snapshot, like a
+	// write that is still in a buffer. The caller looks for their locks (Cursor.SpilledLock).
+	Snapshot hlc.Timestamp
+	// Txn is the reading transaction, or nil. It sees its own writes at any timestamp, except for intents of earlier epochs.
 	Txn *kv.TxnMeta
 	// NoIntents says that the span has no intents (Stats.Intents == 0).
 	NoIntents bool
@@ -203,6 +214,22 @@ func (o *ReadOptions) horizon() hlc.Timestamp {
 		return o.TS
 	}
 	return max(o.TS, o.UncertaintyLimit)
+}
+
+// spillHorizon returns the timestamp above which a pending transaction must commit, so that the read can pass its spilled versions.
+func (o *ReadOptions) spillHorizon() hlc.Timestamp {
+	if o.TS == hlc.Max || o.Inconsistent {
+		return o.Snapshot
+	}
+	return o.horizon()
+}
+
+// ceiling returns the highest stored timestamp of a version that is relevant to the read.
+func (o *ReadOptions) ceiling() hlc.Timestamp {
+	if o.Txn != nil && o.Txn.Spilled {
+		return hlc.Max
+	}
+	return o.horizon()
 }
 
 // Result is the result of Get.
@@ -264,10 +291,6 @@ func (c *Cursor) checkIntent(key keys.Key, o *ReadOptions) (seen *Result, skip b
 // MetIntents reports whether the last Get or Scan has found any intent, even one that was irrelevant to it.
 func (c *Cursor) MetIntents() bool { return c.metIntents }
 
-// Unresolved returns the number of other transactions' intents that the last Scan treated as versions (see Committed), and
-// describes one of them.
-func (c *Cursor) Unresolved() (n int, example kv.Conflict) { return c.unresolved, c.firstUnresolved }
-
 type intentAction uint8
 
 const (
@@ -324,102 +347,65 @@ func (c *Cursor) classify(i *Intent, o *ReadOptions) (*IntentWrite, intentAction
 	switch {
 	case o.SkipConflicts:
 		return nil, intentSkip
-	case i.Txn.WriteTS <= o.horizon():
+	case c.EarliestCommit(i) <= o.horizon():
 		return nil, intentConflict
 	}
 	return nil, intentIgnore
 }
 
-// getVersion reads key and ignores intents.
-func (c *Cursor) getVersion(key keys.Key, o *ReadOptions) (Result, error) {
-	switch e, known := c.cachedEntry(key); {
-	case known && e.Key == nil:
-		return Result{}, nil
-	case known && e.TS <= o.TS && !e.Withheld():
-		v, deleted, err := payload(key, e.Value)
-		return Result{Value: v, Found: !deleted, TS: e.TS}, err
-	}
-	if err := c.open(); err != nil {
-		return Result{}, err
-	}
-	c.unbound()
-	c.key = storage.AppendVersion(c.key[:0], key, o.horizon())
-	valid := c.it.SeekPrefixGE(c.key)
-	if c.rangeKeys {
-		return c.getCovered(key, o, valid)
-	}
-	for ; valid; valid = c.it.Next() {
-		ek := c.it.Key()
-		_, ts, err := splitVersion(ek)
-		if err != nil {
-			return Result{}, err
-		}
-		if ts > o.TS {
-			if !o.Inconsistent && ts <= o.UncertaintyLimit {
-				return Result{}, uncertain(key, ts)
-			}
-			continue
-		}
-		v, err := c.it.ValueAndErr()
-		if err != nil {
-			return Result{}, storage.ReadError(err)
-		}
-		v, deleted, err := payload(ek, v)
-		if err != nil {
-			return Result{}, err
-		}
-		return Result{Value: v, Found: !deleted, TS: ts}, nil
-	}
-	return Result{}, storage.ReadError(c.it.Error())
+// EarliestCommit returns the lowest timestamp at which an undecided intent can become visible.
+func (c *Cursor) EarliestCommit(i *Intent) hlc.Timestamp {
+	return max(i.Txn.WriteTS, c.Progress[i.Txn.ID].TS)
 }
 
-// getCovered is like getVersion, but for data that may have range tombstones.
-func (c *Cursor) getCovered(key keys.Key, o *ReadOptions, valid bool) (Result, error) {
-	c.covers = c.covers[:0]
-	cover := hlc.Timestamp(0) // newest range tombstone at or below o.TS
-	for first := true; valid; valid = c.it.Next() {
-		hasPoint, hasRange := c.it.HasPointAndRange()
-		// Range tombstones begin and end between keys, so all versions of a key lie within the same ones.
-		if hasRange && first {
-			first = false
-			if err := c.readCovers(); err != nil {
-				return Result{}, err
+// find returns the newest version of key that is relevant to a read, as interpret does. v is nil if there is none. find sets c.covers.
+func (c *Cursor) find(key keys.Key, o *ReadOptions) (ts hlc.Timestamp, v []byte, err error) {
+	horizon := o.horizon()
+	if e, known := c.cachedEntry(key); known && (e.Key == nil || !e.Withheld()) {
+		if c.covers = c.covers[:0]; e.Key == nil {
+			return 0, nil, nil
+		}
+		if ts, v, err = c.interpret(key, e.TS, e.Value, o); v != nil && ts <= horizon || err != nil {
+			return ts, v, err
+		}
+		if older, known := e.Older(); known && older.TS == 0 {
+			return 0, nil, nil
+		} else if known {
+			if ts, v, err = c.interpret(key, older.TS, older.Value, o); v != nil && ts <= horizon || err != nil {
+				return ts, v, err
 			}
-			for _, ts := range c.covers {
-				if ts > o.TS && ts <= o.UncertaintyLimit && !o.Inconsistent {
-					return Result{}, uncertain(key, ts)
-				}
-			}
-			cover = c.coverAt(o.TS)
 		}
-		if !hasPoint {
-			continue
-		}
-		ek := c.it.Key()
-		_, ts, err := splitVersion(ek)
-		if err != nil {
-			return Result{}, err
-		}
-		if ts > o.TS {
-			if !o.Inconsistent && ts <= o.UncertaintyLimit {
-				return Result{}, uncertain(key, ts)
-			}
-			continue
-		}
-		if ts <= cover {
-			return Result{TS: cover}, nil
-		}
-		v, err := c.it.ValueAndErr()
-		if err != nil {
-			return Result{}, storage.ReadError(err)
-		}
-		v, deleted, err := payload(ek, v)
-		if err != nil {
-			return Result{}, err
-		}
-		return Result{Value: v, Found: !deleted, TS: ts}, nil
 	}
-	return Result{TS: cover}, storage.ReadError(c.it.Error())
+	// An own write is above all committed versions. So the first of these ends the search for one, and a seek skips the other new ones.
+	for from, again := o.ceiling(), true; again && err == nil; from = horizon {
+		ts, v, again = 0, nil, false
+		err = c.eachVersionFrom(key, from, func(stored hlc.Timestamp, value []byte) (more bool, err error) {
+			if ts, v, err = c.interpret(key, stored, value, o); ts > horizon {
+				ts, v, again = 0, nil, stored > horizon
+			}
+			return v == nil && !again, err
+		})
+	}
+	return ts, v, err
+}
+
+// getVersion reads key and ignores intents.
+func (c *Cursor) getVersion(key keys.Key, o *ReadOptions) (Result, error) {
+	ts, v, err := c.find(key, o)
+	if err != nil {
+		return Result{}, err
+	}
+	switch own, cover := v != nil && ts == 0, c.coverAt(o.horizon()); {
+	case own:
+	case cover > o.TS:
+		return Result{}, uncertain(key, cover)
+	case ts > o.TS:
+		return Result{}, uncertain(key, ts)
+	case ts <= cover:
+		return Result{TS: cover}, nil
+	}
+	v, deleted, err := payload(key, v)
+	return Result{Value: v, Found: !deleted, TS: ts}, err
 }
 
 // readCovers reads the range tombstones at the iterator's position.
@@ -449,62 +435,37 @@ func uncertain(key keys.Key, ts hlc.Timestamp) error {
 	return &kv.UncertaintyError{Key: keys.Clone(key), ValueTS: ts}
 }
 
-// Newest describes the newest version of key. It ignores intents.
-func (c *Cursor) Newest(key keys.Key) (n Newest, err error) {
+// Newest describes the newest committed version of key. It ignores intents.
+func (c *Cursor) Newest(key keys.Key) (Newest, error) { return c.newest(key, committedOnly) }
+
+// newest is like Newest, but also finds a spilled version of o.Txn. Its timestamp is zero.
+func (c *Cursor) newest(key keys.Key, o *ReadOptions) (n Newest, err error) {
 	if c.isVacant(key) {
 		return n, nil
 	}
-	if e, known := c.cachedEntry(key); known {
-		n = Newest{TS: e.TS, HasVersions: e.Key != nil, Deleted: isTombstone(e.Value)}
-		n.Live = n.isValue()
-		return n, nil
+	if len(c.Spills.all) == 0 { // the timestamp is enough, so a large value need not be read
+		if e, known := c.cachedEntry(key); known {
+			n = Newest{TS: e.TS, HasVersions: e.Key != nil, Deleted: isTombstone(e.Value)}
+			n.Live = n.isValue()
+			return n, nil
+		}
 	}
-	if err := c.open(); err != nil {
-		return n, err
+	ts, v, err := c.find(key, o)
+	cover := c.coverAt(hlc.Max)
+	if v == nil || err != nil {
+		return Newest{TS: cover}, err
 	}
-	c.unbound()
-	c.key = storage.AppendKey(c.key[:0], key)
-	cover, first := hlc.Timestamp(0), true
-	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
-		if c.rangeKeys {
-			hasPoint, hasRange := c.it.HasPointAndRange()
-			if hasRange && first {
-				first = false
-				if err := c.readCovers(); err != nil {
-					return n, err
-				}
-				cover = c.coverAt(hlc.Max)
-			}
-			if !hasPoint {
-				continue
-			}
-		}
-		ek := c.it.Key()
-		_, ts, err := splitVersion(ek)
-		if err != nil {
-			return n, err
-		}
-		v, err := c.it.ValueAndErr()
-		if err != nil {
-			return n, storage.ReadError(err)
-		}
-		if _, n.Deleted, err = payload(ek, v); err != nil {
-			return n, err
-		}
-		if n.HasVersions = true; ts <= cover {
-			break
-		}
+	n = Newest{TS: cover, HasVersions: true}
+	if _, n.Deleted, err = payload(key, v); ts > cover || ts == 0 {
 		n.TS, n.Live = ts, !n.Deleted
-		return n, nil
 	}
-	n.TS = cover
-	return n, storage.ReadError(c.it.Error())
+	return n, err
 }
 
-// NewestInSpan returns the timestamp of the newest version or range tombstone in [start, end), or zero if there is none above
+// NewestInSpan returns the timestamp of the newest committed version or range tombstone in [start, end), or zero if there is none above
 // floor. It ignores intents.
-func NewestInSpan(r storage.Reader, start, end keys.Key, floor hlc.Timestamp) (newest hlc.Timestamp, err error) {
-	err = eachChange(r, start, end, floor, hlc.Max, func(_ keys.Key, ts hlc.Timestamp) bool {
+func (c *Cursor) NewestInSpan(start, end keys.Key, floor hlc.Timestamp) (newest hlc.Timestamp, err error) {
+	err = c.eachChange(keys.Span{Start: start, End: end}, floor, committedOnly, func(_ keys.Key, ts hlc.Timestamp) bool {
 		newest = max(newest, ts)
 		return true
 	})
@@ -514,14 +475,25 @@ func NewestInSpan(r storage.Reader, start, end keys.Key, floor hlc.Timestamp) (n
 // Refresh checks that other transactions have not changed span in (from, to]. It returns a *kv.RefreshFailedError if there is a
 // version in this interval, or an intent of another transaction at or below the end of the interval. An intent whose transaction
 // is known to have committed counts as a version. id is the refreshing transaction.
-func Refresh(c *Cursor, span keys.Span, from, to hlc.Timestamp, id kv.TxnID, noIntents bool) error {
+func Refresh(c *Cursor, span keys.Span, from, to hlc.Timestamp, id kv.TxnID, noIntents bool) (err error) {
+	// The transaction's own versions are no changes, so the read ignores all of them.
+	o := &ReadOptions{TS: to, Txn: &kv.TxnMeta{ID: id, IgnoredSeqs: []kv.SeqRange{{To: math.MaxUint32}}}, NoIntents: noIntents}
 	if span.IsPoint() {
-		return c.refreshPoint(span.Start, from, to, id, noIntents)
+		err = c.refreshPoint(span.Start, from, o)
+	} else {
+		err = c.refreshSpan(span, from, o)
 	}
-	if !noIntents {
+	if spilled, ok := err.(*kv.IntentError); ok {
+		return &kv.RefreshFailedError{Conflict: spilled.Intents[0]}
+	}
+	return err
+}
+
+func (c *Cursor) refreshSpan(span keys.Span, from hlc.Timestamp, o *ReadOptions) error {
+	if !o.NoIntents {
 		var failed *kv.RefreshFailedError
 		err := c.eachIntent(span.Start, span.End, false, func(i *Intent, _ int) bool {
-			if c.changed(i, from, to, id) {
+			if c.changed(i, from, o.TS, o.Txn.ID) {
 				failed = &kv.RefreshFailedError{Conflict: i.Conflict()}
 			}
 			return failed == nil
@@ -534,7 +506,7 @@ func Refresh(c *Cursor, span keys.Span, from, to hlc.Timestamp, id kv.TxnID, noI
 		}
 	}
 	var failed *kv.RefreshFailedError
-	err := eachChange(c.r, span.Start, span.End, from, to, func(key keys.Key, ts hlc.Timestamp) bool {
+	err := c.eachChange(span, from, o, func(key keys.Key, ts hlc.Timestamp) bool {
 		failed = &kv.RefreshFailedError{Conflict: kv.Conflict{Key: keys.Clone(key), Since: ts}}
 		return false
 	})
@@ -546,24 +518,24 @@ func Refresh(c *Cursor, span keys.Span, from, to hlc.Timestamp, id kv.TxnID, noI
 
 // changed reports whether i may be a change by another transaction in (from, to].
 func (c *Cursor) changed(i *Intent, from, to hlc.Timestamp, id kv.TxnID) bool {
-	if i.Txn.ID == id || i.Txn.WriteTS > to || len(i.Writes) == 0 {
+	if i.Txn.ID == id || c.EarliestCommit(i) > to || len(i.Writes) == 0 {
 		return false
 	}
 	w, ts := c.committedWrite(i)
 	return ts == 0 || w != nil && from < ts && ts <= to
 }
 
-func (c *Cursor) refreshPoint(key keys.Key, from, to hlc.Timestamp, id kv.TxnID, noIntents bool) error {
-	if !noIntents {
+func (c *Cursor) refreshPoint(key keys.Key, from hlc.Timestamp, o *ReadOptions) error {
+	if !o.NoIntents {
 		i, _, err := c.intent(key)
 		if err != nil {
 			return err
 		}
-		if i != nil && c.changed(i, from, to, id) {
+		if i != nil && c.changed(i, from, o.TS, o.Txn.ID) {
 			return &kv.RefreshFailedError{Conflict: i.Conflict()}
 		}
 	}
-	r, err := c.getVersion(key, &ReadOptions{TS: to})
+	r, err := c.getVersion(key, o)
 	if err != nil {
 		return err
 	}
@@ -573,16 +545,17 @@ func (c *Cursor) refreshPoint(key keys.Key, from, to hlc.Timestamp, id kv.TxnID,
 	return nil
 }
 
-// eachChange calls fn for the versions and range tombstones of [start, end) in (after, upTo], until fn returns false. It skips
-// blocks and gaps that have no versions in this interval.
-func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp, fn func(key keys.Key, ts hlc.Timestamp) bool) error {
-	if after >= upTo {
+// eachChange calls fn for the versions and range tombstones of a span in (after, read.TS], until fn returns false. It skips
+// blocks and gaps that have no versions in this interval. It returns the errors of interpret.
+func (c *Cursor) eachChange(span keys.Span, after hlc.Timestamp, read *ReadOptions, fn func(key keys.Key, ts hlc.Timestamp) bool) error {
+	r, from := c.r, c.earliestChange(span, after, read.TS, read)
+	if from >= read.TS {
 		return nil
 	}
 	o := pebble.IterOptions{
-		LowerBound:      storage.AppendKey(nil, start),
-		UpperBound:      storage.AppendKey(nil, end),
-		PointKeyFilters: storage.TimeFilter(after, upTo),
+		LowerBound:      storage.AppendKey(nil, span.Start),
+		UpperBound:      storage.AppendKey(nil, span.End),
+		PointKeyFilters: storage.TimeFilter(from, read.TS),
 	}
 	if r.MayHaveRangeTombstones() {
 		// Range tombstones are not filtered, because there are few.
@@ -593,7 +566,7 @@ func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp
 	if err != nil {
 		return storage.ReadError(err)
 	}
-	for rest, more := (keys.Span{Start: start, End: end}), true; more && !isEmpty(rest); {
+	for rest, more := span, true; more && !isEmpty(rest); {
 		var stretch keys.Span
 		var row *rowcache.Entry
 		if stretch, rest, row = view.Next(rest, after, false); row != nil || isEmpty(stretch) {
@@ -602,24 +575,24 @@ func eachChange(r storage.Reader, start, end keys.Key, after, upTo hlc.Timestamp
 		// The iterator has copies of its bounds.
 		o.LowerBound, o.UpperBound = storage.AppendKey(o.LowerBound[:0], stretch.Start), storage.AppendKey(o.UpperBound[:0], stretch.End)
 		it.SetBounds(o.LowerBound, o.UpperBound)
-		more, err = visitChanges(it, after, upTo, fn)
+		more, err = c.visitChanges(it, from, after, read, fn)
 	}
 	return cmp.Or(err, storage.ReadError(it.Close()))
 }
 
-// visitChanges is eachChange within the bounds of an iterator. more is false after an error.
-func visitChanges(it *pebble.Iterator, after, upTo hlc.Timestamp, fn func(key keys.Key, ts hlc.Timestamp) bool) (more bool, err error) {
+// visitChanges is eachChange within the bounds of an iterator. from is the result of earliestChange. more is false after an error.
+func (c *Cursor) visitChanges(it *pebble.Iterator, from, after hlc.Timestamp, o *ReadOptions, fn func(keys.Key, hlc.Timestamp) bool) (more bool, err error) {
 	for valid, first := it.First(), true; valid; first = false {
 		hasPoint, hasRange := it.HasPointAndRange()
 		if hasRange && (first || it.RangeKeyChanged()) {
-			from, _ := it.RangeBounds()
-			key := from[:len(from)-1]
+			start, _ := it.RangeBounds()
+			key := start[:len(start)-1]
 			for _, rk := range it.RangeKeys() {
 				ts, err := storage.DecodeSuffix(rk.Suffix)
 				if err != nil {
 					return false, &storage.CorruptionError{Path: "state engine", Cause: err}
 				}
-				if after < ts && ts <= upTo && !fn(key, ts) {
+				if after < ts && ts <= o.TS && !fn(key, ts) {
 					return false, nil
 				}
 			}
@@ -629,21 +602,17 @@ func visitChanges(it *pebble.Iterator, after, upTo hlc.Timestamp, fn func(key ke
 			continue
 		}
 		key, ts, err := splitVersion(it.Key())
-		if err != nil {
+		if err == nil && ts <= from {
+			valid = it.NextPrefix()
+			continue
+		}
+		if err == nil && ts <= o.TS {
+			_, ts, _, err = c.versionAt(it, o)
+		}
+		if err != nil || after < ts && ts <= o.TS && !fn(key, ts) {
 			return false, err
 		}
-		switch {
-		case ts > upTo:
-			valid = it.Next()
-			continue
-		case ts > after:
-			if !fn(key, ts) {
-				return false, nil
-			}
-			valid = it.Next()
-			continue
-		}
-		valid = it.NextPrefix()
+		valid = it.Next()
 	}
 	return it.Error() == nil, storage.ReadError(it.Error())
 }

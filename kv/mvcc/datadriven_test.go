@@ -121,7 +121,7 @@ func (s *scenario) step(t *testing.T, f []string) string {
 		return o
 	}
 
-	c, w := NewCursor(s.e), s.e.NewBatch()
+	c, w := NewCursor(s.e, noSpills), s.e.NewBatch()
 	out := ""
 	switch f[0] {
 	case "put", "del":
@@ -228,7 +228,7 @@ func (s *scenario) step(t *testing.T, f []string) string {
 			out = s.err(err)
 		}
 	case "gc":
-		g, err := FindGarbage(s.e, keys.Key("0"), keys.Key("~"), num(arg(0)), nil, 1000)
+		g, err := FindGarbage(s.e, noSpills, keys.Key("0"), keys.Key("~"), num(arg(0)), nil, 1000)
 		require.NoError(t, err)
 		require.NoError(t, CollectGarbage(c, w, g.Keys, &s.stats))
 		out = fmt.Sprintf("%d versions", g.Versions)

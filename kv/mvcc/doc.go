@@ -20,11 +20,14 @@
 // reads do not pay for them: a reader skips the look-up (ReadOptions.NoIntents) if Stats.Intents is 0. intent.go has the format.
 // To commit an intent, one batch writes the version and deletes the intent.
 //
+// A large transaction writes spilled versions instead (spilled.go). They lie among the other versions, and the range's Spills say
+// whether and when they have committed.
+//
 // # Reading
 //
 // A Cursor holds one Pebble iterator, which serves all reads of a request. Get and Scan never wait. They return these errors:
 //
-//	*kv.IntentError        undecided intents of other transactions at or below R
+//	*kv.IntentError        undecided writes of other transactions at or below R
 //	                       (or within the uncertainty interval)
 //	*kv.UncertaintyError   a version in (R, UncertaintyLimit]
 //
@@ -43,8 +46,8 @@
 //
 // # Invariants
 //
-//   - A version is written once and never changed. Only garbage collection removes it.
-//   - The versions of a key are written with ascending timestamps.
+//   - A version is written once and never changed. Only garbage collection and Tidy remove it.
+//   - The versions of a key are written with ascending timestamps. Void spilled versions do not count.
 //   - A key has at most one intent, of one epoch of one transaction. The key has no version at or above the intent's
 //     timestamp. If the intent has replaced intents of other transactions, it keeps their ids (Intent.Passed).
 //

@@ -23,7 +23,7 @@ func TestDroppedNeighbours(t *testing.T) {
 	})
 	var found []string
 	for {
-		span, ok, err := FindDropped(h.e, keys.Key("a"), keys.Key("z"), 20, nil)
+		span, ok, err := FindDropped(NewCursor(h.e, noSpills), keys.Key("a"), keys.Key("z"), 20, nil)
 		require.NoError(t, err)
 		if !ok {
 			break

@@ -69,7 +69,7 @@ func (c *Cursor) eachStretch(span keys.Span, ts hlc.Timestamp, reverse bool, rea
 		}
 	}
 	if w.total >= w.runMin {
-		e.VerifyGaps(w.suspects, w.total >= waitSteps, func() []gaps.Gap { return findGaps(e, w.suspects, ts, c.it == nil) })
+		e.VerifyGaps(w.suspects, w.total >= waitSteps, func() []gaps.Gap { return findGaps(e, c.Spills, w.suspects, ts, c.it == nil) })
 	}
 	clear(w.suspects)
 	w.suspects, w.stretch = w.suspects[:0], keys.Span{}
@@ -123,6 +123,18 @@ func (w *waste) dead(key keys.Key) {
 	w.run++
 	w.keys++
 }
+
+// passed reports a version that the scan does not see. void says that no other scan will see it either.
+func (w *waste) passed(key keys.Key, void bool) {
+	if void {
+		w.dead(key)
+	} else {
+		w.live(key)
+	}
+}
+
+// deleted reports a deletion at ts. That of the reader itself, whose timestamp is zero, cannot become a gap.
+func (w *waste) deleted(key keys.Key, ts hlc.Timestamp) { w.passed(key, ts != 0) }
 
 // emptyPage reports a page of the row cache without entries.
 func (w *waste) emptyPage(span keys.Span) {
@@ -192,8 +204,8 @@ func (w *waste) suspect(span keys.Span, steps int) {
 
 // findGaps reads spans again, and returns the new gaps in them that a read at ts can skip. It finds nothing after an error, because
 // the scan already has its result.
-func findGaps(e *storage.Engine, spans []keys.Span, ts hlc.Timestamp, cached bool) []gaps.Gap {
-	f := gapFinder{c: NewCursor(e), ts: ts, runMin: e.GapSteps()}
+func findGaps(e *storage.Engine, spills *Spills, spans []keys.Span, ts hlc.Timestamp, cached bool) []gaps.Gap {
+	f := gapFinder{c: NewCursor(e, spills), ts: ts, runMin: e.GapSteps()}
 	if cached {
 		f.c.cached = e
 	}
@@ -237,8 +249,7 @@ func (f *gapFinder) read(stretch keys.Span) error {
 	f.gap, f.stepsMin, f.lives, f.cover = gaps.Gap{Span: stretch}, 0, 0, 0
 	rest := f.c.cachedEntries(stretch, false, func(keys.Span) { f.gap.Steps += seekSteps(f.runMin) }, func(e *rowcache.Entry) bool {
 		f.gap.Steps++
-		f.visit(e.Key, e.Value, e.TS, isTombstone(e.Value))
-		return true
+		return f.visit(e.Key, e.Value, e.TS, 0)
 	})
 	if !isEmpty(rest) {
 		if err := f.iterate(rest); err != nil {
@@ -280,13 +291,22 @@ func (f *gapFinder) iterate(span keys.Span) error {
 		if err = cmp.Or(keyErr, err); err != nil {
 			return err
 		}
-		f.visit(key, value, ts, ts <= cover || isTombstone(value))
-		valid = c.it.NextPrefix()
+		if f.visit(key, value, ts, cover) {
+			valid = c.it.NextPrefix()
+		} else {
+			valid = c.it.Next()
+		}
 	}
 }
 
-// visit handles the newest version of a key, or an intent if ts is zero.
-func (f *gapFinder) visit(key keys.Key, value []byte, ts hlc.Timestamp, deleted bool) {
+// visit handles the newest version of a key, or an intent if ts is zero. cover is the newest range tombstone on the key. visit returns
+// false if the version is void, so that the next older one counts.
+func (f *gapFinder) visit(key keys.Key, value []byte, ts, cover hlc.Timestamp) bool {
+	if f.c.isVoid(ts, value) {
+		return false
+	}
+	ts, value, _ = f.c.interpret(key, ts, value, committedOnly) // a pending version is like an intent
+	deleted := ts != 0 && ts <= cover || isTombstone(value)
 	if !deleted {
 		f.lives++
 	}
@@ -295,7 +315,7 @@ func (f *gapFinder) visit(key keys.Key, value []byte, ts hlc.Timestamp, deleted 
 		f.stepsMin = f.runMin
 		f.endGap(keys.Clone(key))
 		f.gap.Start = keys.Next(key)
-		return
+		return true
 	case !deleted:
 		both := slices.Concat(key, value)
 		f.endGap(both[:len(key):len(key)])
@@ -304,6 +324,7 @@ func (f *gapFinder) visit(key keys.Key, value []byte, ts hlc.Timestamp, deleted 
 		f.endGap(keys.Clone(key))
 	}
 	f.gap.Since = max(f.gap.Since, ts)
+	return true
 }
 
 // endGap ends the present gap and begins the next one.

@@ -22,7 +22,7 @@ func jobKey(i int) keys.Key {
 
 // firstJob returns the first job that a read at ts sees, or -1, and the number of versions that the read has examined.
 func firstJob(t testing.TB, e *storage.Engine, ts hlc.Timestamp) (job int, passed uint64) {
-	return firstJobOf(t, NewCursor(e), ts)
+	return firstJobOf(t, NewCursor(e, noSpills), ts)
 }
 
 // firstJobOf is like firstJob, and closes the cursor. It does not count the versions in the row cache.
@@ -96,10 +96,10 @@ func TestScanSkipsDeletedKeys(t *testing.T) {
 	first(hlc.Max, n+100, true)
 
 	// After garbage collection, the scan must not read the deleted keys again.
-	g, err := FindGarbage(e, jobKey(0), jobKey(n), 3*n+2, nil, 1000)
+	g, err := FindGarbage(e, noSpills, jobKey(0), jobKey(n), 3*n+2, nil, 1000)
 	require.NoError(t, err)
 	require.Equal(t, 1000, g.Versions)
-	c, b := NewCursor(e), e.NewBatch()
+	c, b := NewCursor(e, noSpills), e.NewBatch()
 	require.NoError(t, CollectGarbage(c, b, g.Keys, new(Stats)))
 	require.NoError(t, b.Commit())
 	b.Close()
@@ -113,13 +113,13 @@ func TestCachedScanFindsGap(t *testing.T) {
 	writeJobs(t, e, 0, 1001, 1, []byte("job"))
 	writeJobs(t, e, 0, 1000, 2, nil)
 	for range 3 {
-		job, passed := firstJobOf(t, NewCachedCursor(e), 3)
+		job, passed := firstJobOf(t, NewCachedCursor(e, noSpills), 3)
 		require.Equal(t, 1000, job)
 		require.Zero(t, passed)
 	}
 	_, passed := firstJob(t, e, 3)
 	require.Less(t, passed, uint64(10))
-	job, _ := firstJobOf(t, NewCachedCursor(e), 1)
+	job, _ := firstJobOf(t, NewCachedCursor(e, noSpills), 1)
 	require.Zero(t, job)
 }
 
@@ -129,7 +129,7 @@ func TestScansSeeCommits(t *testing.T) {
 	const workers, n = 4, 300
 	e := testEngine(t)
 	writeJobs(t, e, 0, workers*n, 1, nil)
-	cursor := []func() *Cursor{func() *Cursor { return NewCursor(e) }, func() *Cursor { return NewCachedCursor(e) }}
+	cursor := []func() *Cursor{func() *Cursor { return NewCursor(e, noSpills) }, func() *Cursor { return NewCachedCursor(e, noSpills) }}
 	var wg sync.WaitGroup
 	errs := make([]error, workers)
 	for w := range workers {
@@ -227,9 +227,9 @@ func TestHistoryCostsNothing(t *testing.T) {
 					}
 					require.NoError(t, b.Commit())
 					b.Close()
-					snapshot, c := e.NewSnapshot(), NewCachedCursor(e)
+					snapshot, c := e.NewSnapshot(), NewCachedCursor(e, noSpills)
 					if how.follower {
-						c = NewCursor(snapshot)
+						c = NewCursor(snapshot, noSpills)
 					}
 					if n := h.scan(c, ScanOptions{ReadOptions: ReadOptions{TS: h.now - how.age}, Reverse: how.reverse}); round > 0 {
 						steps += n
@@ -248,9 +248,9 @@ func TestRefilledTable(t *testing.T) {
 	h := &churn{t: t, e: testEngine(t)}
 	o := ScanOptions{ReadOptions: ReadOptions{TS: hlc.Max}}
 	writeJobs(t, h.e, 0, n, 1, nil)
-	h.scan(NewCachedCursor(h.e), o)
+	h.scan(NewCachedCursor(h.e, noSpills), o)
 	writeJobs(t, h.e, 0, 2*n, 2, []byte("row"))
-	require.Less(t, h.scan(NewCachedCursor(h.e), o), 2*n+n/10)
+	require.Less(t, h.scan(NewCachedCursor(h.e, noSpills), o), 2*n+n/10)
 }
 
 // TestLoneRows checks that rows between gaps need no seeks, and that scans see their changes.
@@ -262,9 +262,9 @@ func TestLoneRows(t *testing.T) {
 		for i := 100; i < 5000; i += 100 {
 			writeJobs(t, h.e, i, i+2, 2, []byte("failed"))
 		}
-		h.scan(NewCursor(h.e), o)
-		h.scan(NewCursor(h.e), o)
-		require.Zero(t, h.scan(NewCursor(h.e), o))
+		h.scan(NewCursor(h.e, noSpills), o)
+		h.scan(NewCursor(h.e, noSpills), o)
+		require.Zero(t, h.scan(NewCursor(h.e, noSpills), o))
 		writeJobs(t, h.e, 100, 101, 3, nil)
 		for ts, want := range []int{-1, -1, 100, 101} {
 			job, _ := firstJob(t, h.e, hlc.Timestamp(ts))
@@ -283,7 +283,7 @@ func BenchmarkSparseRows(b *testing.B) {
 	var rows kv.Rows
 	scan := func() {
 		rows.Reset()
-		c := NewCachedCursor(e)
+		c := NewCachedCursor(e, noSpills)
 		_, err := c.Scan(jobKey(0), jobKey(1e6), &ScanOptions{ReadOptions: ReadOptions{TS: 1}}, &rows)
 		require.NoError(b, errors.Join(err, c.Close()))
 	}

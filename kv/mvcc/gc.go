@@ -26,12 +26,12 @@ type Garbage struct {
 // FindGarbage searches [start, end) for versions that no read at or above threshold sees. It stops after about maxVersions of
 // them. For each key, it first finds the newest version at or below threshold. All older versions are garbage. The version itself
 // is garbage too if it is a tombstone or covered by a range tombstone. The versions that pins need are not garbage.
-func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins, maxVersions int) (g Garbage, err error) {
+func FindGarbage(r storage.Reader, spills *Spills, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins, maxVersions int) (g Garbage, err error) {
 	// Skip blocks that only have versions above the threshold. This makes the search fast if most of the range was written
 	// recently.
 	o := pebble.IterOptions{LowerBound: storage.AppendKey(nil, start), UpperBound: storage.AppendKey(nil, end),
 		PointKeyFilters: storage.TimeFilter(0, threshold)}
-	c := Cursor{}
+	c := Cursor{Spills: spills}
 	if r.MayHaveRangeTombstones() {
 		o.KeyTypes = pebble.IterKeyTypePointsAndRanges
 	}
@@ -75,7 +75,11 @@ func FindGarbage(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 		if err != nil {
 			return g, storage.ReadError(err)
 		}
-		old.list = append(old.list, oldVersion{ts: ts, bytes: len(ek) + len(v), tombstone: isTombstone(v), covered: ts <= cover})
+		if commit, plain, err := c.interpret(key, ts, v, committedOnly); err != nil {
+			return g, err
+		} else if plain != nil && commit <= threshold {
+			old.list = append(old.list, oldVersion{ts: commit, stored: ts, bytes: len(ek) + len(v), tombstone: isTombstone(v), covered: commit <= cover})
+		}
 	}
 	old.addGarbage(&g)
 	return g, storage.ReadError(c.it.Error())
@@ -92,8 +96,9 @@ type oldVersions struct {
 }
 
 type oldVersion struct {
-	ts    hlc.Timestamp
-	bytes int
+	// ts is the commit timestamp. stored is lower for a spilled version.
+	ts, stored hlc.Timestamp
+	bytes      int
 	// covered means that a range tombstone hides the version at the threshold.
 	tombstone, covered bool
 }
@@ -116,7 +121,7 @@ func (o *oldVersions) addGarbage(g *Garbage) {
 		if !inRun {
 			g.Keys, inRun = append(g.Keys, kv.GCKey{Key: keys.Clone(o.key), Above: kept}), true
 		}
-		g.Keys[len(g.Keys)-1].TS = v.ts
+		g.Keys[len(g.Keys)-1].TS = v.stored
 		g.Versions++
 		g.Bytes += int64(v.bytes)
 	}
@@ -183,7 +188,8 @@ type RangeTombstone struct {
 
 // FindDropped returns the first part of [start, end) that a range tombstone at or below threshold covers and that has neither
 // later versions, intents nor earlier pins. DropSpan removes this dropped data without reading single keys.
-func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins) (span keys.Span, ok bool, err error) {
+func FindDropped(c *Cursor, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins) (span keys.Span, ok bool, err error) {
+	r := c.r
 	tombstones, err := RangeTombstones(r, start, end)
 	if err != nil {
 		return span, false, err
@@ -194,10 +200,10 @@ func FindDropped(r storage.Reader, start, end keys.Key, threshold hlc.Timestamp,
 		if t.TS > threshold || span.Start != nil && string(t.Start) == string(span.Start) {
 			continue
 		}
-		if span = t.Span; pins.Below(span, t.TS) {
+		if span = t.Span; pins.Below(span, t.TS) || slices.ContainsFunc(c.Spills.pending, func(s *Spill) bool { return s.overlaps(span) }) {
 			continue
 		}
-		newer, err := NewestInSpan(r, t.Start, t.End, t.TS)
+		newer, err := c.NewestInSpan(t.Start, t.End, t.TS)
 		if err != nil {
 			return span, false, err
 		}

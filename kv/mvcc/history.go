@@ -26,7 +26,7 @@ type HistoryOptions struct {
 	NoIntents bool
 	// MayCommit reports whether the transaction of an undecided intent can still commit at or below UpTo.
 	MayCommit func(*Intent) bool
-	// Keys, if not nil, includes all keys of the span that have a version in the interval, in ascending order. History then need
+	// Keys, if not nil, includes all keys of the span that have a stored timestamp in the interval, in ascending order. History then need
 	// not search for them.
 	Keys []keys.Key
 }
@@ -86,9 +86,13 @@ type version struct {
 
 // changedKeys returns the keys that may have changed in the interval, in ascending order.
 func (h *historyScan) changedKeys() (changed []keys.Key, err error) {
+	span := keys.Span{Start: h.start, End: h.end}
+	if err := h.c.CheckSpills(span, h.o.UpTo, nil); err != nil {
+		return nil, err
+	}
 	changed = h.o.Keys
-	if changed == nil {
-		if changed, err = h.searchKeys(); err != nil {
+	if from := h.c.earliestChange(span, h.o.After, h.o.UpTo, committedOnly); changed == nil || from < h.o.After {
+		if changed, err = h.searchKeys(from); err != nil {
 			return nil, err
 		}
 	}
@@ -107,12 +111,13 @@ func (h *historyScan) changedKeys() (changed []keys.Key, err error) {
 	return slices.CompactFunc(changed, bytes.Equal), nil
 }
 
-// searchKeys finds the keys with a version in the interval. It skips the blocks of the engine that have none.
-func (h *historyScan) searchKeys() (changed []keys.Key, err error) {
+// searchKeys finds the keys with a version in the interval. It skips the blocks of the engine that have no stored timestamp
+// above from.
+func (h *historyScan) searchKeys(from hlc.Timestamp) (changed []keys.Key, err error) {
 	it, err := h.c.r.NewIter(&pebble.IterOptions{
 		LowerBound:      storage.AppendKey(nil, h.start),
 		UpperBound:      storage.AppendKey(nil, h.end),
-		PointKeyFilters: storage.TimeFilter(h.o.After, h.o.UpTo),
+		PointKeyFilters: storage.TimeFilter(from, h.o.UpTo),
 	})
 	if err != nil {
 		return nil, storage.ReadError(err)
@@ -132,6 +137,14 @@ func (h *historyScan) searchKeys() (changed []keys.Key, err error) {
 			h.c.key = storage.AppendVersion(h.c.key[:0], key, h.o.UpTo)
 			valid = it.SeekGE(h.c.key)
 			continue
+		}
+		if ts > from {
+			if _, ts, _, err = h.c.versionAt(it, committedOnly); err != nil {
+				return nil, err
+			} else if ts == 0 || ts > h.o.UpTo {
+				valid = it.Next()
+				continue
+			}
 		}
 		if ts > h.o.After {
 			changed = append(changed, h.c.keep(key))
@@ -209,39 +222,32 @@ func (h *historyScan) appendKey(key keys.Key) (complete bool, err error) {
 // covers to the range tombstones on key. complete is false if it has left out the newest versions.
 func (h *historyScan) readVersions(key keys.Key) (complete bool, err error) {
 	c := h.c
-	h.versions, h.values, c.covers = h.versions[:0], h.values[:0], c.covers[:0]
+	h.versions, h.values = h.versions[:0], h.values[:0]
 	if len(h.committed) > 0 && bytes.Equal(h.committed[0].key, key) {
 		i := &h.committed[0]
 		h.versions, h.committed = append(h.versions, version{i.ts, i.value, i.deleted}), h.committed[1:]
 	}
-	if err := c.open(); err != nil {
-		return false, err
-	}
-	c.unbound()
-	c.key = storage.AppendVersion(c.key[:0], key, h.o.UpTo)
-	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
-		hasPoint, hasRange := c.it.HasPointAndRange()
-		if hasRange && len(c.covers) == 0 {
-			if err := c.readCovers(); err != nil {
-				return false, err
-			}
-		}
-		if !hasPoint {
-			continue
-		}
+	complete = true
+	err = c.eachVersionFrom(key, h.o.UpTo, func(hlc.Timestamp, []byte) (bool, error) {
 		v, err := c.currentVersion()
-		if err != nil {
-			return false, err
+		if v.ts == 0 || v.ts > h.o.UpTo || h.endsAt(v.ts) || err != nil {
+			return true, err
 		}
-		if v.ts > h.o.After && h.fillsPage(key) {
-			return false, h.readOldest(key)
+		if complete = v.ts <= h.o.After || !h.fillsPage(key); complete {
+			h.keep(v)
 		}
-		h.keep(v)
-		if v.ts <= h.o.After {
-			break
-		}
+		return complete && v.ts > h.o.After, nil
+	})
+	if !complete && err == nil {
+		err = h.readOldest(key)
 	}
-	return true, storage.ReadError(c.it.Error())
+	return complete, err
+}
+
+// endsAt reports whether the last element of h.versions has a timestamp. A transaction that has spilled a key several times has
+// several versions with its commit timestamp.
+func (h *historyScan) endsAt(ts hlc.Timestamp) bool {
+	return len(h.versions) > 0 && h.versions[len(h.versions)-1].ts == ts
 }
 
 // readOldest is like readVersions, but reads only the oldest versions in the interval. There must be at least one.
@@ -251,21 +257,25 @@ func (h *historyScan) readOldest(key keys.Key) error {
 	c.setBounds(key, keys.Next(key))
 	c.key = storage.AppendVersion(c.key[:0], key, h.o.After)
 	valid := c.it.SeekGE(c.key)
-	for valid && !atVersion(c.it) {
-		valid = c.it.Next()
+	for ; valid; valid = c.it.Next() {
+		if v, err := c.currentVersion(); v.ts != 0 && v.ts <= h.o.After || err != nil {
+			break
+		}
 	}
 	if !valid && c.it.Error() == nil {
 		valid = c.it.Last()
 	}
-	for inInterval := false; valid && !(inInterval && h.fillsPage(key)); valid = c.it.Prev() {
-		if !atVersion(c.it) {
-			continue
-		}
+	for inInterval := false; valid; valid = c.it.Prev() {
 		v, err := c.currentVersion()
 		if err != nil {
 			return err
 		}
-		if v.ts > h.o.UpTo {
+		if v.ts == 0 {
+			continue
+		}
+		if h.endsAt(v.ts) {
+			h.versions = h.versions[:len(h.versions)-1]
+		} else if v.ts > h.o.UpTo || inInterval && h.fillsPage(key) {
 			break
 		}
 		h.keep(v)
@@ -293,16 +303,15 @@ func (h *historyScan) fillsPage(key keys.Key) bool {
 	return h.o.MaxBytes > 0 && int64(len(h.values)+len(h.versions)*(len(key)+versionOverhead)) >= h.o.MaxBytes
 }
 
-// currentVersion returns the version at the iterator's position. Its value aliases the iterator's memory.
+// currentVersion returns the committed version at the iterator's position. Its value aliases the iterator's memory. Its timestamp is zero
+// if there is none.
 func (c *Cursor) currentVersion() (v version, err error) {
-	ek := c.it.Key()
-	if _, v.ts, err = splitVersion(ek); err != nil {
-		return v, err
+	if !atVersion(c.it) {
+		return v, nil
 	}
-	stored, err := c.it.ValueAndErr()
-	if err != nil {
-		return v, storage.ReadError(err)
+	key, ts, stored, err := c.versionAt(c.it, committedOnly)
+	if v.ts = ts; stored != nil {
+		v.value, v.deleted, err = payload(key, stored)
 	}
-	v.value, v.deleted, err = payload(ek, stored)
 	return v, err
 }

@@ -20,13 +20,14 @@ import (
 
 // historySender serves the requests of package changes from an engine, with small pages. The intents of committed count as versions.
 type historySender struct {
+	m         *model
 	e         *storage.Engine
 	maxBytes  int64
 	committed *kv.TxnMeta
 }
 
 func (s historySender) Send(_ context.Context, b *kv.Batch) error {
-	c, o := NewCursor(s.e), &b.Ops[0]
+	c, o := s.m.cursor(s.e, false), &b.Ops[0]
 	c.Committed = func(i *Intent) *kv.TxnMeta {
 		if i.Txn.ID == s.committed.ID {
 			return s.committed
@@ -77,7 +78,7 @@ func checkHistory(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txn
 		}
 	}
 
-	sender := historySender{e, int64(rng.IntN(200)), &txn}
+	sender := historySender{m, e, int64(rng.IntN(200)), &txn}
 	last := ""
 	span := keys.Span{Start: keys.Key(start), End: keys.Key(end)}
 	require.NoError(t, changes.Read(t.Context(), sender, span, after, upTo, func(c changes.Change) error {

@@ -226,17 +226,17 @@ func takeBytes(b []byte) (v, rest []byte, ok bool) {
 	return b[:l:l], b[l:], true
 }
 
-// IntentRequest describes the intent that WriteIntent writes.
+// IntentRequest describes a write for WriteIntent or WriteSpilled.
 type IntentRequest struct {
 	Key     keys.Key
 	Value   []byte
 	Deleted bool
 	Seq     uint32
 	Txn     *kv.TxnMeta
-	// Replaces is as in IntentWrite. WriteIntent also sets it if the intent has the deletion.
-	Replaces bool
-	// DropFrom, if not 0, is the first sequence number whose write no savepoint needs. Otherwise an intent would grow with each write.
-	DropFrom uint32
+	Lineage kv.Lineage
+	// Strength is that of the lock for which a spilled version stands. NoIntents is as in ReadOptions. Only WriteSpilled uses them.
+	Strength  kv.LockStrength
+	NoIntents bool
 	// MinTS is a further lower bound of the intent's timestamp, besides Txn.WriteTS. It is just above the newest read by another
 	// transaction (kv/tscache).
 	MinTS hlc.Timestamp
@@ -285,7 +285,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 		}
 	}
 	var one [1]IntentWrite // avoids an allocation for the first write of a key
-	next, replaces := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}, req.Replaces
+	next, replaces := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}, req.Lineage.Replaced != 0
 	if old != nil {
 		next.Passed = old.Passed
 		if len(old.Writes) == 0 {
@@ -318,11 +318,8 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 				if req.Txn.Ignored(o.Seq) {
 					continue
 				}
-				earlier := o.Seq < req.Seq
-				replaces = replaces || earlier && (o.Deleted || o.Replaces)
-				if !earlier || req.DropFrom == 0 || o.Seq < req.DropFrom {
-					next.Writes = append(next.Writes, o)
-				}
+				replaces = replaces || o.Seq < req.Seq && (o.Deleted || o.Replaces)
+				next.Writes = append(next.Writes, o)
 			}
 		}
 	}
@@ -394,8 +391,6 @@ type Resolution struct {
 	Txn *kv.TxnMeta
 	// Status is TxnCommitted, TxnAborted, or TxnPending for a push.
 	Status kv.TxnStatus
-	// Move permits the log to refer to the values of the intents (storage.Batch.NoteMove). The cursor must read the engine, not a batch.
-	Move bool
 	// Later is a result. It is true if any of the intents was written at a timestamp below Txn.WriteTS.
 	Later bool
 }
@@ -431,7 +426,6 @@ func ResolveFull(w *storage.Batch) bool {
 // or once w is full (ResolveFull). resume is nil if no intents are left. The caller prevents other requests from writing intents in
 // the span.
 func ResolveIntents(c *Cursor, w *storage.Batch, start, end keys.Key, r *Resolution, limit int, d *Stats) (n int, resume keys.Key, err error) {
-	var run clearRun
 	err = c.eachIntent(start, end, false, func(i *Intent, size int) bool {
 		if limit > 0 && n == limit || ResolveFull(w) {
 			resume = keys.Clone(i.Key)
@@ -442,45 +436,11 @@ func ResolveIntents(c *Cursor, w *storage.Batch, start, end keys.Key, r *Resolut
 			n++
 		}
 		if empty {
-			run.add(i.Key)
-		} else {
-			run.clear(c, w)
+			c.clear(w, i.Key)
 		}
 		return true
 	})
-	run.clear(c, w)
 	return n, resume, err
-}
-
-// clearRun collects intents to delete that have no other intents between them. Many of them are deleted as a span. This writes
-// less data, and readers then skip one tombstone instead of many.
-type clearRun struct {
-	keys  []keys.Key // at most the first clearRunMin
-	last  keys.Key
-	count int
-}
-
-// clearRunMin is the minimum number of adjacent intents that are deleted as a span instead of one by one. Until compaction, each
-// such span slows all readers down a little.
-const clearRunMin = 100
-
-func (r *clearRun) add(key keys.Key) {
-	r.count++
-	if r.count <= clearRunMin {
-		r.keys = append(r.keys, keys.Clone(key))
-	}
-	r.last = append(r.last[:0], key...)
-}
-
-func (r *clearRun) clear(c *Cursor, w *storage.Batch) {
-	if r.count >= clearRunMin {
-		w.ClearUnversioned(keys.IntentSpan(r.keys[0], keys.Next(r.last)))
-	} else {
-		for _, key := range r.keys {
-			c.clear(w, key)
-		}
-	}
-	r.keys, r.count = r.keys[:0], 0
 }
 
 // resolve applies a decision to an intent. found reports whether the decision concerns the intent. If empty is set, the caller
@@ -504,9 +464,6 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 	case r.Status == kv.TxnCommitted && i.Txn.Epoch == r.Txn.Epoch:
 		if cur := i.Current(r.Txn); cur != nil {
 			putResolved(w, i, cur, r.Txn.WriteTS, d)
-			if r.Move && cur == &i.Writes[len(i.Writes)-1] && len(i.Passed) == 0 { // the encoding ends with this value
-				w.NoteMove()
-			}
 		}
 	case r.Status == kv.TxnPending && i.Txn.Epoch >= r.Txn.Epoch:
 		if r.Txn.WriteTS > i.Txn.WriteTS {

@@ -22,7 +22,7 @@ type history struct {
 }
 
 func (h *history) do(fn func(c *Cursor, w *storage.Batch)) {
-	c, w := NewCursor(h.e), h.e.NewBatch()
+	c, w := NewCursor(h.e, noSpills), h.e.NewBatch()
 	fn(c, w)
 	require.NoError(h.t, c.Close())
 	require.NoError(h.t, w.Commit())
@@ -46,7 +46,7 @@ func (h *history) resolve(txn *kv.TxnMeta, status kv.TxnStatus) (found bool) {
 }
 
 func (h *history) read(o ReadOptions) (string, error) {
-	c := NewCursor(h.e)
+	c := NewCursor(h.e, noSpills)
 	defer func() { require.NoError(h.t, c.Close()) }()
 	r, err := c.Get(keys.Key("k"), &o)
 	if !r.Found {
@@ -202,7 +202,7 @@ func TestPassedIntent(t *testing.T) {
 				return nil
 			}
 			read := func(ts hlc.Timestamp) (string, error) {
-				c := NewCursor(h.e)
+				c := NewCursor(h.e, noSpills)
 				c.Committed = known
 				defer c.Close()
 				r, err := c.Get(keys.Key("k"), &ReadOptions{TS: ts})
@@ -236,7 +236,7 @@ func TestPassedIntent(t *testing.T) {
 				require.Equal(t, hlc.Timestamp(30), ts)
 			})
 			passed := func() bool {
-				c := NewCursor(h.e)
+				c := NewCursor(h.e, noSpills)
 				defer c.Close()
 				i, err := GetIntent(c, keys.Key("k"))
 				require.NoError(t, err)
@@ -324,7 +324,7 @@ func TestFilter(t *testing.T) {
 			Put(w, keys.Key{'0' + byte(i)}, 5, []byte("v"), Newest{}, &h.stats)
 		}
 	})
-	c := NewCursor(h.e)
+	c := NewCursor(h.e, noSpills)
 	var rows kv.Rows
 	filter := &countingFilter{}
 	resume, err := c.Scan(keys.Key("0"), keys.Key("9"), &ScanOptions{ReadOptions: ReadOptions{TS: 9}, MaxRows: 2, Filter: filter}, &rows)
@@ -354,7 +354,7 @@ func TestScanManyIntents(t *testing.T) {
 		}
 	})
 	for _, reverse := range []bool{false, true} {
-		c := NewCursor(h.e)
+		c := NewCursor(h.e, noSpills)
 		start, end := keys.Key("k"), keys.Key("l")
 		var rows kv.Rows
 		pages := 0
@@ -433,10 +433,10 @@ func TestDropAndSplit(t *testing.T) {
 	require.Nil(t, none)
 
 	h.do(func(_ *Cursor, w *storage.Batch) { DeleteRange(w, keys.Key("a"), keys.Key("b"), 10, &h.stats) })
-	_, ok, err := FindDropped(h.e, keys.Key("a"), keys.Key("c"), 9, nil)
+	_, ok, err := FindDropped(NewCursor(h.e, noSpills), keys.Key("a"), keys.Key("c"), 9, nil)
 	require.NoError(t, err)
 	require.False(t, ok, "not old enough")
-	span, ok, err := FindDropped(h.e, keys.Key("a"), keys.Key("c"), 10, nil)
+	span, ok, err := FindDropped(NewCursor(h.e, noSpills), keys.Key("a"), keys.Key("c"), 10, nil)
 	require.NoError(t, err)
 	require.True(t, ok)
 	require.Equal(t, keys.Span{Start: keys.Key("a"), End: keys.Key("b")}, span)
@@ -451,13 +451,13 @@ func TestDropAndSplit(t *testing.T) {
 		DeleteRange(w, keys.Key("b"), keys.Key("c"), 20, &h.stats)
 		Put(w, keys.Key{'b', 7}, 21, nil, Newest{TS: 20, HasVersions: true}, &h.stats)
 	})
-	_, ok, err = FindDropped(h.e, keys.Key("a"), keys.Key("c"), 50, nil)
+	_, ok, err = FindDropped(NewCursor(h.e, noSpills), keys.Key("a"), keys.Key("c"), 50, nil)
 	require.NoError(t, err)
 	require.False(t, ok)
-	g, err := FindGarbage(h.e, keys.Key("a"), keys.Key("c"), 50, nil, 1000)
+	g, err := FindGarbage(h.e, noSpills, keys.Key("a"), keys.Key("c"), 50, nil, 1000)
 	require.NoError(t, err)
 	require.Equal(t, 100, g.Versions)
-	newest, err := NewestInSpan(h.e, keys.Key("a"), keys.Key("c"), 0)
+	newest, err := NewCursor(h.e, noSpills).NewestInSpan(keys.Key("a"), keys.Key("c"), 0)
 	require.NoError(t, err)
 	require.Equal(t, hlc.Timestamp(21), newest)
 }
@@ -468,7 +468,7 @@ func TestGetAllocatesNothing(t *testing.T) {
 	require.NoError(t, h.e.Compact(context.Background(), keys.Span{Start: keys.KeyMin, End: keys.KeyMax}))
 	o, key := ReadOptions{TS: 9}, keys.Key("k")
 	allocs := testing.AllocsPerRun(1000, func() {
-		c := NewCursor(h.e)
+		c := NewCursor(h.e, noSpills)
 		if r, err := c.Get(key, &o); err != nil || !r.Found {
 			t.Fatal(r, err)
 		}

@@ -36,7 +36,7 @@ func checkScanKeys(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, tx
 			want = append(want, row)
 		}
 	}
-	c := eitherCursor(rng, e)
+	c := m.cursor(e, rng.IntN(3) > 0)
 	defer func() { require.NoError(t, c.Close()) }()
 	for len(ks) > 0 {
 		var rows kv.Rows

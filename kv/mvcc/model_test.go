@@ -24,8 +24,8 @@ import (
 )
 
 // This file compares reads with a model that keeps all versions in a map. Both receive the same random history of writes,
-// tombstones, range tombstones, intents and garbage collection. Random reads must then have equal results, forwards and in
-// reverse, page by page, at any timestamp.
+// tombstones, range tombstones, intents, spills and garbage collection. Random reads must then have equal results, forwards
+// and in reverse, page by page, at any timestamp.
 
 type modelVersion struct {
 	ts      hlc.Timestamp
@@ -49,6 +49,10 @@ type model struct {
 	versions map[string][]modelVersion // oldest first
 	intents  map[string]modelIntent
 	covers   []modelCover
+	// spiller is the open transaction that spills. spilled has its writes that are not rolled back, in order.
+	spills  *Spills
+	spiller kv.TxnMeta
+	spilled []modelSpill
 }
 
 type modelRow struct {
@@ -153,12 +157,16 @@ func tkey(i int) string {
 	return fmt.Sprintf("%sk%02d", keys.IndexPrefix(nil, 1, 1), i) + string([]byte{0, byte(i % 3)})[:i%3]
 }
 
-// eitherCursor returns a cursor that may read the row cache.
-func eitherCursor(rng *rand.Rand, e *storage.Engine) *Cursor {
-	if rng.IntN(3) == 0 {
-		return NewCursor(e)
+var noSpills = new(Spills)
+
+// cursor returns a cursor that passes all pending spills.
+func (m *model) cursor(e *storage.Engine, cached bool) *Cursor {
+	c := NewCursor(e, m.spills)
+	if cached {
+		c = NewCachedCursor(e, m.spills)
 	}
-	return NewCachedCursor(e)
+	c.Progress = map[kv.TxnID]Progress{m.spiller.ID: {TS: hlc.Max}}
+	return c
 }
 
 func TestAgainstModel(t *testing.T) {
@@ -169,7 +177,8 @@ func runModel(t *testing.T, seed uint64, steps int) {
 	rng := rand.New(rand.NewPCG(seed, 1))
 	e := engineWith(t, storage.Options{GapSteps: []int{1, 1, 2, 3, math.MaxInt32}[seed%5], GapBytes: 1 << (10 + rng.IntN(5))})
 	deletions := 1 + int(seed%3) // of four writes
-	m := &model{versions: map[string][]modelVersion{}, intents: map[string]modelIntent{}}
+	m := &model{versions: map[string][]modelVersion{}, intents: map[string]modelIntent{}, spills: noSpills}
+	m.spiller = kv.TxnMeta{ID: kv.TxnID{100}, Spilled: true}
 	var stats Stats
 	const nKeys = 24
 	now := hlc.Timestamp(100)
@@ -181,7 +190,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 	withCovers := seed%2 == 0
 
 	commit := func(fn func(c *Cursor, w *storage.Batch)) {
-		c := eitherCursor(rng, e)
+		c := m.cursor(e, rng.IntN(3) > 0)
 		w := e.NewBatch()
 		fn(c, w)
 		require.NoError(t, c.Close())
@@ -196,6 +205,10 @@ func runModel(t *testing.T, seed uint64, steps int) {
 		now += hlc.Timestamp(1 + rng.IntN(5))
 		k := tkey(rng.IntN(nKeys))
 		switch op := rng.IntN(100); {
+		case seed%7 > 1 && rng.IntN(3) == 0:
+			commit(func(c *Cursor, w *storage.Batch) { m.spillStep(t, rng, c, w, k, now, &stats) })
+			m.checkSpilled(t, rng, e, now, nKeys)
+		case op < 52 && m.hasSpilled(k, k+"\x00"): // the key is locked
 		case op < 40: // plain write
 			if _, ok := m.intents[k]; ok {
 				continue
@@ -269,7 +282,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			if a == b {
 				continue
 			}
-			clash := false
+			clash := m.hasSpilled(a, b)
 			for k := range m.intents {
 				clash = clash || a <= k && k < b
 			}
@@ -284,12 +297,12 @@ func runModel(t *testing.T, seed uint64, steps int) {
 			}
 			limit := 1 + rng.IntN(20)
 			for start := keys.Key("\x10"); start != nil; {
-				g, err := FindGarbage(e, start, keys.Key("\x11"), threshold, nil, limit)
+				g, err := FindGarbage(e, m.spills, start, keys.Key("\x11"), threshold, nil, limit)
 				require.NoError(t, err)
 				commit(func(c *Cursor, w *storage.Batch) { require.NoError(t, CollectGarbage(c, w, g.Keys, &stats)) })
 				start = g.Resume
 			}
-			g, err := FindGarbage(e, keys.Key("\x10"), keys.Key("\x11"), threshold, nil, 1<<30)
+			g, err := FindGarbage(e, m.spills, keys.Key("\x10"), keys.Key("\x11"), threshold, nil, 1<<30)
 			require.NoError(t, err)
 			require.Zero(t, g.Versions)
 		case op < 69:
@@ -336,7 +349,7 @@ func checkReads(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txns 
 	case 4:
 		o.TS = hlc.Max
 	}
-	c := eitherCursor(rng, e)
+	c := m.cursor(e, rng.IntN(3) > 0)
 	defer func() { require.NoError(t, c.Close()) }()
 	for range 4 {
 		k := tkey(rng.IntN(nKeys))

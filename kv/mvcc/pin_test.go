@@ -23,7 +23,7 @@ func TestPins(t *testing.T) {
 		rng, e := rand.New(rand.NewPCG(seed, 2)), testEngine(t)
 		var stats Stats
 		commit := func(fn func(*Cursor, *storage.Batch) error) {
-			c, w := NewCursor(e), e.NewBatch()
+			c, w := NewCursor(e, noSpills), e.NewBatch()
 			require.NoError(t, fn(c, w))
 			require.NoError(t, c.Close())
 			require.NoError(t, w.Commit())
@@ -61,14 +61,14 @@ func TestPins(t *testing.T) {
 				return pages
 			}
 			before := read()
-			g, err := FindGarbage(e, span.Start, span.End, threshold, pins, 1000)
+			g, err := FindGarbage(e, noSpills, span.Start, span.End, threshold, pins, 1000)
 			require.NoError(t, err)
 			commit(func(c *Cursor, w *storage.Batch) error { return CollectGarbage(c, w, g.Keys, &stats) })
 			require.Equal(t, before, read())
 			actual, err := ComputeStats(e, span.Start, span.End)
 			require.NoError(t, err)
 			require.Equal(t, actual, stats)
-			_, dropped, err := FindDropped(e, span.Start, span.End, threshold, pins)
+			_, dropped, err := FindDropped(NewCursor(e, noSpills), span.Start, span.End, threshold, pins)
 			require.NoError(t, err)
 			require.Equal(t, pins == nil, dropped)
 		}

@@ -34,8 +34,7 @@ const (
 	maxExamined = 1 << 17
 	// maxPageIntents is the maximum number of intents in memory. If the span has more, the page ends at the last one in memory.
 	maxPageIntents = 1024
-	// maxPageCommitted is the limit for intents that are treated as versions. It is higher because no request waits for them, and
-	// a transaction that has just committed may leave a million of them.
+	// maxPageCommitted is the limit for intents that are treated as versions. It is higher because no request waits for them.
 	maxPageCommitted = 1 << 16
 	// maxConflicts is the maximum number of intents in one error.
 	maxConflicts = 512
@@ -133,7 +132,7 @@ func (s *scan) ended() bool { return s.stopped || s.resume != nil }
 
 // beginScan returns the state of a new page.
 func (c *Cursor) beginScan(o *ScanOptions, rows *kv.Rows) scan {
-	c.metIntents, c.unresolved = false, 0
+	c.metIntents = false
 	s := scan{c: c, o: o, rows: rows, horizon: o.horizon(), rowLimit: -1, byteLimit: -1, examinedLimit: -1}
 	if o.MaxRows > 0 {
 		s.rowLimit = rows.Count + int(min(o.MaxRows, 1<<40))
@@ -177,6 +176,8 @@ type scan struct {
 	resume  keys.Key // set if a limit was reached
 	// oldVersions is the number of keys for which the scan still expects more than two versions.
 	oldVersions int
+	// allVoid says that a reverse scan has found only void versions of its present key.
+	allVoid bool
 }
 
 // collectIntents reads the intents of the span. If there are too many, it shortens the span. It returns the bounds of the span.
@@ -202,12 +203,6 @@ func (s *scan) collectIntents(start, end keys.Key) (keys.Key, keys.Key, error) {
 		switch act {
 		case intentVisible:
 			si.deleted, si.value = w.Deleted, c.keep(w.Value)
-			if si.ts != 0 {
-				c.unresolved++
-				if c.unresolved == 1 {
-					c.firstUnresolved = i.Conflict()
-				}
-			}
 		case intentConflict:
 			conflict := i.Conflict()
 			si.conflict = &conflict
@@ -272,6 +267,19 @@ func (s *scan) scanForward() error {
 			}
 		}
 
+		v, err := it.ValueAndErr()
+		if err != nil {
+			return storage.ReadError(err)
+		}
+		if storedTS, stored := ts, v; !isPlain(v) {
+			if ts, v, err = s.c.interpret(key, ts, v, &s.o.ReadOptions); err != nil {
+				return err
+			} else if v == nil {
+				w.passed(key, s.c.isVoid(storedTS, stored))
+				valid = it.Next()
+				continue
+			}
+		}
 		if ts > s.o.TS {
 			w.live(key)
 			if ts <= s.horizon {
@@ -282,11 +290,7 @@ func (s *scan) scanForward() error {
 			continue
 		}
 		live := false
-		if ts > cover {
-			v, err := it.ValueAndErr()
-			if err != nil {
-				return storage.ReadError(err)
-			}
+		if ts > cover || ts == 0 {
 			v, deleted, err := payload(ek, v)
 			if err != nil {
 				return err
@@ -300,7 +304,7 @@ func (s *scan) scanForward() error {
 			}
 		}
 		if !live {
-			w.dead(key)
+			w.deleted(key, ts)
 		}
 		// Move to the next key. Next is cheaper than NextPrefix for a key with one or two versions. After a key with more versions, use
 		// NextPrefix for the following keys.
@@ -496,15 +500,16 @@ func (s *scan) scanReverse() error {
 		if ts, found, valid, err = s.newestVisible(); err != nil {
 			return err
 		}
+		covered := ts <= cover && ts != 0
 		switch {
 		case !found:
-			c.waste.live(c.last)
-		case ts <= cover || isTombstone(c.val):
-			c.waste.dead(c.last)
+			c.waste.passed(c.last, s.allVoid)
+		case covered || isTombstone(c.val):
+			c.waste.deleted(c.last, ts)
 		default:
 			c.waste.row(c.last, c.val)
 		}
-		if found && ts > cover {
+		if found && !covered {
 			v, deleted, err := payload(c.last, c.val)
 			if err != nil {
 				return err
@@ -523,53 +528,31 @@ func (s *scan) scanReverse() error {
 // version. It leaves the iterator at the key before c.last.
 func (s *scan) newestVisible() (ts hlc.Timestamp, found, valid bool, err error) {
 	c, it := s.c, s.c.it
-	valid = true
-	for tries := 0; ; tries++ {
-		t, visible, err := s.readVersion()
-		if err != nil {
-			return 0, false, false, err
+	s.allVoid = true
+	var newestErr error // an own write hides an uncertain version
+	for range 1 + nextTries {
+		if t, visible, err := s.readVersion(); visible || err != nil {
+			ts, found, newestErr = t, visible, err
 		}
-		if !visible {
-			break
-		}
-		ts, found = t, true
-		valid = it.Prev()
-		if !valid || !sameKey(it.Key(), c.last) {
-			return ts, found, valid, nil
-		}
-		if tries == nextTries {
-			// The key has many versions. Seeking the newest one is faster.
-			return s.newestFromAbove()
+		if valid = it.Prev(); !valid || !sameKey(it.Key(), c.last) {
+			return ts, found, valid, newestErr
 		}
 	}
-	// The remaining versions of the key are too new.
-	for range nextTries {
-		valid = it.Prev()
-		if !valid || !sameKey(it.Key(), c.last) {
-			return ts, found, valid, nil
-		}
-	}
-	c.key = storage.AppendKey(c.key[:0], c.last)
-	return ts, found, it.SeekLT(c.key), nil
+	return s.newestFromAbove() // the key has many versions, so a seek is faster
 }
 
-// readVersion copies the value of the version at the iterator to c.val. It returns visible = false if the version is newer than
-// the read timestamp.
+// readVersion copies the value of the version at the iterator to c.val. It returns visible = false if the read passes the version.
 func (s *scan) readVersion() (ts hlc.Timestamp, visible bool, err error) {
-	c, it := s.c, s.c.it
-	_, ts, err = splitVersion(it.Key())
-	if err != nil {
+	c := s.c
+	_, ts, v, err := storedVersion(c.it)
+	if s.allVoid = s.allVoid && c.isVoid(ts, v); err == nil && !isPlain(v) {
+		ts, v, err = c.interpret(c.last, ts, v, &s.o.ReadOptions)
+	}
+	switch {
+	case v == nil || err != nil || ts > s.horizon:
 		return 0, false, err
-	}
-	if ts > s.o.TS {
-		if ts <= s.horizon {
-			return 0, false, uncertain(c.last, ts)
-		}
-		return 0, false, nil
-	}
-	v, err := it.ValueAndErr()
-	if err != nil {
-		return 0, false, storage.ReadError(err)
+	case ts > s.o.TS:
+		return 0, false, uncertain(c.last, ts)
 	}
 	c.val = append(c.val[:0], v...)
 	return ts, true, nil
@@ -578,7 +561,7 @@ func (s *scan) readVersion() (ts hlc.Timestamp, visible bool, err error) {
 // newestFromAbove is like newestVisible, but seeks the newest version directly.
 func (s *scan) newestFromAbove() (ts hlc.Timestamp, found, valid bool, err error) {
 	c, it := s.c, s.c.it
-	c.key = storage.AppendVersion(c.key[:0], c.last, s.horizon)
+	c.key = storage.AppendVersion(c.key[:0], c.last, s.o.ceiling())
 	for valid = it.SeekGE(c.key); valid; valid = it.Next() {
 		if c.rangeKeys {
 			if hasPoint, _ := it.HasPointAndRange(); !hasPoint {

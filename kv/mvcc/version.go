@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -37,7 +39,71 @@ func corruptValue(ek, v []byte) error {
 	return &storage.CorruptionError{Path: "state engine", Cause: fmt.Errorf("mvcc: malformed value of %d bytes at key %x", len(v), ek)}
 }
 
-func isTombstone(v []byte) bool { return len(v) == 1 && v[0] == flagTombstone }
+// storedVersion returns the version at the position of an iterator, whose memory the results alias.
+func storedVersion(it *pebble.Iterator) (key keys.Key, ts hlc.Timestamp, v []byte, err error) {
+	if key, ts, err = splitVersion(it.Key()); err != nil {
+		return nil, 0, nil, err
+	}
+	if v, err = it.ValueAndErr(); err != nil {
+		return nil, 0, nil, storage.ReadError(err)
+	}
+	return key, ts, v, nil
+}
+
+// versionAt is like storedVersion, followed by interpret.
+func (c *Cursor) versionAt(it *pebble.Iterator, o *ReadOptions) (key keys.Key, ts hlc.Timestamp, v []byte, err error) {
+	if key, ts, v, err = storedVersion(it); err == nil && !isPlain(v) {
+		ts, v, err = c.interpret(key, ts, v, o)
+	}
+	return key, ts, v, err
+}
+
+// isPlain reports whether a stored value needs no call of interpret.
+func isPlain(v []byte) bool { return len(v) > 0 && v[0] < headSpilled }
+
+// eachVersion calls fn for the stored versions of key, newest first, as long as it asks for more.
+func (c *Cursor) eachVersion(key keys.Key, fn func(ts hlc.Timestamp, v []byte) (more bool, err error)) error {
+	return c.eachVersionFrom(key, hlc.Max, fn)
+}
+
+// eachVersionFrom is like eachVersion, but skips the versions above a timestamp. It first sets c.covers to the range tombstones on key.
+func (c *Cursor) eachVersionFrom(key keys.Key, from hlc.Timestamp, fn func(ts hlc.Timestamp, v []byte) (more bool, err error)) error {
+	if err := c.open(); err != nil {
+		return err
+	}
+	c.unbound()
+	c.key, c.covers = storage.AppendVersion(c.key[:0], key, from), c.covers[:0]
+	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
+		if c.rangeKeys {
+			// Range tombstones begin and end between keys, so all versions of a key lie within the same ones.
+			hasPoint, hasRange := c.it.HasPointAndRange()
+			if hasRange && len(c.covers) == 0 {
+				if err := c.readCovers(); err != nil {
+					return err
+				}
+			}
+			if !hasPoint {
+				continue
+			}
+		}
+		_, ts, v, err := storedVersion(c.it)
+		if err != nil {
+			return err
+		}
+		if more, err := fn(ts, v); !more || err != nil {
+			return err
+		}
+	}
+	return storage.ReadError(c.it.Error())
+}
+
+// isTombstone reports whether the value of a plain or spilled version is a deletion.
+func isTombstone(v []byte) bool {
+	if isSpilled(v) {
+		v = spilledValue(v).plain()
+	}
+	return len(v) == 1 && v[0] == flagTombstone
+}
 
 // payload returns the value of a version. deleted is set for a tombstone.
 func payload(ek, v []byte) (value []byte, deleted bool, err error) {
@@ -92,28 +158,14 @@ func (c *Cursor) RowEnd(key keys.Key, since hlc.Timestamp) (end hlc.Timestamp, e
 			end = ts
 		}
 	}
-	if err := c.open(); err != nil {
-		return 0, err
-	}
-	c.unbound()
-	c.key = storage.AppendKey(c.key[:0], key)
-	for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
-		if !atVersion(c.it) {
-			continue
-		}
-		_, ts, err := splitVersion(c.it.Key())
-		if err != nil || ts <= since {
-			return end, err
-		}
-		v, err := c.it.ValueAndErr()
-		if err != nil {
-			return 0, storage.ReadError(err)
-		}
-		if len(v) > 0 && v[0] != flagValue {
+	err = c.eachVersion(key, func(ts hlc.Timestamp, v []byte) (bool, error) {
+		ts, v, err := c.interpret(key, ts, v, committedOnly)
+		if v != nil && ts > since && v[0] != flagValue {
 			end = ts
 		}
-	}
-	return end, storage.ReadError(c.it.Error())
+		return v == nil || ts > since, err
+	})
+	return end, err
 }
 
 // Delete writes a tombstone. Its parameters are those of Put. It writes one even if the key has no versions.
@@ -134,13 +186,18 @@ func Undo(c *Cursor, w *storage.Batch, key keys.Key, ts hlc.Timestamp, d *Stats)
 	if err != nil || v.TS != ts {
 		return err
 	}
-	w.UndoVersion(key, ts, 1+len(v.Value))
+	undoVersion(w, key, ts, len(v.Value), !v.Found, prev.Found, d)
+	return nil
+}
+
+// undoVersion removes a version, and reverts its call of Stats.addVersion.
+func undoVersion(w *storage.Batch, key keys.Key, ts hlc.Timestamp, valueLen int, tombstone, overwrites bool, d *Stats) {
+	w.UndoVersion(key, ts, 1+valueLen)
 	var added Stats
-	if added.addVersion(key, len(v.Value), prev.Found); !v.Found {
+	if added.addVersion(key, valueLen, overwrites); tombstone {
 		added.Tombstones++
 	}
 	d.Sub(added)
-	return nil
 }
 
 // DeleteRange writes a range tombstone that covers the versions in [start, end) at or below ts. ts must be above every version

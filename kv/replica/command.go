@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -17,15 +18,15 @@ import (
 //	offset size
 //	0      1     version, 1
 //	1      1     kind
-//	2      1     1 if the writes are moves (storage.Batch.Moves), otherwise 0
-//	3      1     zero
+//	2      2     zero
 //	4      4     n, length of the trigger
 //	8      8     term of the lease under which it was evaluated (I9)
-//	16     8     reserved, 0
+//	16     8     m, length of the changes of spills
 //	24     8     id, to recognise the command after its proposer has stopped waiting
 //	32     65    change of the statistics (mvcc.Stats)
 //	97     n     trigger, by kind
-//	97+n   rest  writes: the representation of a storage.Batch, may be empty
+//	97+n   m     changes of spills (mvcc.CodeSpillChanges), if there are any
+//	97+n+m rest  writes: the representation of a storage.Batch, may be empty
 //
 // Triggers:
 //
@@ -79,8 +80,8 @@ type command struct {
 	stats   Stats
 	trigger []byte
 	writes  []byte
-	// moves says that writes is the result of storage.Batch.Moves. Only cmdWrite has moves.
-	moves bool
+	// spills shares no memory with the entry.
+	spills []mvcc.SpillChange
 	// changes is the membership change of a members command. It is not encoded.
 	changes []raftgroup.MemberChange
 	// locks are the locks of the right range of a merge. Only the leaseholder that proposes the merge uses them. They are not
@@ -92,15 +93,17 @@ type command struct {
 func (c *command) encode(dst []byte) []byte {
 	var h [commandHeaderLen - mvcc.StatsLen]byte
 	h[0], h[1] = commandVersion, byte(c.kind)
-	if c.moves {
-		h[2] = 1
+	var spills kv.Coder
+	if len(c.spills) > 0 {
+		mvcc.CodeSpillChanges(&spills, &c.spills)
 	}
+	binary.LittleEndian.PutUint64(h[16:], uint64(len(spills.Buf)))
 	binary.LittleEndian.PutUint32(h[4:], uint32(len(c.trigger)))
 	binary.LittleEndian.PutUint64(h[8:], uint64(c.term))
 	binary.LittleEndian.PutUint64(h[24:], c.id)
 	dst = append(dst, h[:]...)
 	dst = c.stats.Encode(dst)
-	dst = append(dst, c.trigger...)
+	dst = append(append(dst, c.trigger...), spills.Buf...)
 	return longbytes.Append(dst, c.writes)
 }
 
@@ -109,11 +112,10 @@ func (c *command) decode(b []byte) error {
 	if len(b) < commandHeaderLen {
 		return fmt.Errorf("command has only %d bytes", len(b))
 	}
-	c.moves = b[2] == 1 && commandKind(b[1]) == cmdWrite
 	if b[0] != commandVersion {
 		return fmt.Errorf("command has the unknown version %d", b[0])
 	}
-	if b[2] != 0 && !c.moves || b[3] != 0 {
+	if b[2] != 0 || b[3] != 0 {
 		return fmt.Errorf("command has the unknown flags %x", b[2:4])
 	}
 	c.kind = commandKind(b[1])
@@ -131,8 +133,17 @@ func (c *command) decode(b []byte) error {
 		return err
 	}
 	c.trigger = b[commandHeaderLen : commandHeaderLen+n]
-	c.writes = b[commandHeaderLen+n:]
-	return nil
+	c.writes, c.spills = b[commandHeaderLen+n:], nil
+	m := binary.LittleEndian.Uint64(b[16:])
+	if m == 0 {
+		return nil
+	} else if m > uint64(len(c.writes)) {
+		return fmt.Errorf("changes of spills of %d bytes do not fit a command of %d bytes", m, len(b))
+	}
+	spills := kv.NewDecoder(bytes.Clone(c.writes[:m]))
+	mvcc.CodeSpillChanges(spills, &c.spills)
+	c.writes = c.writes[m:]
+	return spills.Done()
 }
 
 func appendDesc(dst []byte, d *kv.RangeDescriptor) []byte {

@@ -122,6 +122,8 @@ type Hooks struct {
 	// Checksum is called when a checksum command is applied. snap is a snapshot of the engine at exactly this index, which the
 	// hook must close. The store calls ComputeChecksum on its own goroutine.
 	Checksum func(r *Replica, id uint64, at raftgroup.Index, desc *kv.RangeDescriptor, snap *storage.Snapshot)
+	// SpillsChanged is called after a change of Replica.Spills. It must not block.
+	SpillsChanged func(r *Replica)
 	// VersionsRemoved is called for a command that removes more versions than it writes, with the difference of their sizes. The
 	// command may not be committed to the engine yet. The hook must not block.
 	VersionsRemoved func(r *Replica, bytes int64)

@@ -22,8 +22,8 @@
 //
 // A command holds evaluated physical writes at fixed timestamps. A command that changes the range itself also has a
 // trigger (command.go draws the format). Commands are larger than requests. In return, replicas with different
-// releases of the program cannot interpret a request differently. A large resolution of intents refers to their values
-// instead of repeating them (storage.Batch.Moves).
+// releases of the program cannot interpret a request differently.
+// The statistics and the spills of the range change by differences, which each replica adds to its state (spills.go).
 //
 // Application (machine.go) depends on the entry and the state only. It commits the writes, the applied index and the
 // statistics in one engine batch, and then calls the hooks of the store. The engine has no log of its own. After a

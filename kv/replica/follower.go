@@ -74,7 +74,7 @@ func (r *Replica) readAsFollower(ctx context.Context, b *kv.Batch) (err error) {
 	}
 	req := newRequest(r, b)
 	defer req.recycle()
-	req.ReadTS, req.NoIntents = b.Txn.ReadTS, noIntents
+	req.ReadTS, req.NoIntents, req.Spills = b.Txn.ReadTS, noIntents, r.Spills()
 	if !noIntents {
 		// Without latches, an intent could become a version between the look-up of intents and that of versions.
 		req.snapshot = r.cfg.Engine.NewSnapshot()

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tscache"
 	"github.com/spanlite/spanlite/raftgroup"
@@ -50,9 +51,10 @@ func (r *Replica) AppliedIndex() (raftgroup.Index, raftgroup.Term) {
 
 // applier collects the effects of consecutive entries in one engine batch.
 type applier struct {
-	r     *Replica
-	state state
-	batch *storage.Batch
+	r      *Replica
+	state  state
+	spills *mvcc.Spills
+	batch  *storage.Batch
 	// borrowed says that batch belongs to a pending, so the applier must not close it.
 	borrowed bool
 	// orphans are commands of this batch whose proposer is not waiting here.
@@ -64,7 +66,7 @@ type applier struct {
 // Effects that are specific to this process, such as hooks and results, follow after the commit.
 func (r *Replica) Apply(entries []raftgroup.Entry) error {
 	r.mu.Lock()
-	a := applier{r: r, state: r.mu.state}
+	a := applier{r: r, state: r.mu.state, spills: r.Spills()}
 	r.mu.Unlock()
 	for i := range entries {
 		e := &entries[i]
@@ -121,6 +123,10 @@ func (a *applier) commit() error {
 	if err != nil {
 		return err
 	}
+	// The Spills come before the applied index, on which follower reads rely.
+	if old := r.spills.Swap(a.spills); old != a.spills && r.cfg.Hooks.SpillsChanged != nil {
+		r.cfg.Hooks.SpillsChanged(r)
+	}
 	r.mu.Lock()
 	r.mu.state = a.state
 	r.mu.Unlock()
@@ -151,8 +157,8 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		return err
 	}
 	bulk := c.kind == cmdWrite && r.cfg.Engine.IsBulk(c.writes)
-	if bulk || c.moves || c.kind != cmdWrite {
-		// Hooks, moves and bulk writes expect the engine to be at exactly the previous index.
+	if bulk || c.kind != cmdWrite {
+		// Hooks and bulk writes expect the engine to be at exactly the previous index.
 		if err := a.commit(); err != nil {
 			return err
 		}
@@ -176,9 +182,6 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		}
 		return nil
 	}
-	if err := c.expandMoves(r.cfg.Engine, p); err != nil {
-		return err
-	}
 	a.state.stats.Add(c.stats)
 	if c.kind == cmdWrite {
 		if f := r.cfg.Hooks.VersionsRemoved; c.stats.Versions < 0 && f != nil {
@@ -189,38 +192,27 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 				return err
 			}
 		}
-		if w := r.takeBulkWrite(p, c.writes); w != nil {
-			a.open() // a new batch, because earlier entries were committed above
-			if w.Ingest(a.batch) {
-				// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the
-				// same result.
-				return nil
-			}
-			a.drop()
-		}
-		if alone && p != nil && p.batch != nil && a.batch == nil {
-			if invariant.Expensive && string(p.batch.Repr()) != string(c.writes) {
-				invariant.Failf("replica: %s: proposal and entry %d differ", r.cfg.RangeID, e.Index)
-			}
-			a.batch, a.borrowed = p.batch, true
-			return nil
-		}
-		return a.writes(c.writes)
+		err := a.applyWrites(&c, p, alone)
+		a.changeSpills(c.spills)
+		return err
 	}
 	return a.applyTrigger(e, &c, p)
 }
 
-// expandMoves replaces the moves of a command by its writes. The proposer p still has them, and other replicas read their intents.
-func (c *command) expandMoves(e *storage.Engine, p *pending) (err error) {
-	switch {
-	case !c.moves:
-	case p != nil && p.batch != nil && !invariant.Expensive:
-		c.writes = p.batch.Repr()
-	default:
-		c.writes, err = e.ExpandMoves(c.writes)
+// applyWrites applies the writes of a cmdWrite.
+func (a *applier) applyWrites(c *command, p *pending, alone bool) error {
+	if w := a.r.takeBulkWrite(p, c.writes); w != nil && w.Ingest() {
+		// A crash can now lose the applied index but not the writes. The group then applies the entry again, with the same result.
+		return nil
 	}
-	c.moves = false
-	return err
+	if alone && p != nil && p.batch != nil && a.batch == nil {
+		if invariant.Expensive && string(p.batch.Repr()) != string(c.writes) {
+			invariant.Failf("replica: %s: proposal and entry %d differ", a.r.cfg.RangeID, a.state.index)
+		}
+		a.batch, a.borrowed = p.batch, true
+		return nil
+	}
+	return a.writes(c.writes)
 }
 
 // newBulkWrite returns the writes of a command as a sorted table, or nil if they are not suitable.
@@ -321,7 +313,8 @@ func (a *applier) split(c *command, p *pending) error {
 	a.batch.Put(keys.RangeLocal(r.cfg.RangeID, suffixDesc), s.Left.Encode(nil))
 	a.state.stats.Sub(s.RightStats)
 	a.state.floor = max(a.state.floor, s.Floor)
-	if keep {
+	if moved := a.splitSpills(&s.Right); keep {
+		writeSpills(a.batch, s.Right.RangeID, new(mvcc.Spills), moved)
 		writeRange(a.batch, &s.Right, membersOf(&s.Right), &state{
 			index: raftgroup.InitialIndex, term: raftgroup.InitialTerm,
 			gcThreshold: a.state.gcThreshold, floor: s.Floor, stats: s.RightStats,
@@ -373,6 +366,11 @@ func (a *applier) merge(c *command, p *pending) error {
 			return err
 		}
 	}
+	spills, err := loadSpills(r.cfg.Engine, m.Right.RangeID)
+	if err != nil {
+		return err
+	}
+	a.changeSpills(spills.Within(everything))
 	// Delete the right range's own items, but not its data. Its id can never return to this store.
 	clearReplica(a.batch, m.Right.RangeID, &m.Right, true)
 	putTombstone(a.batch, m.Right.RangeID, ^keys.ReplicaID(0))

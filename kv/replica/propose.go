@@ -38,12 +38,12 @@ func (l lostCommand) release(r *Replica) {
 // effect at most once, and the caller may send the request again if nothing was done (I10).
 func (r *Replica) propose(ctx context.Context, req *Request) error {
 	p := r.cfg.Pools.newPending()
-	p.batch = req.writes
+	p.batch = req.Writes()
 	if req.joint != nil {
 		p.part = req
 	}
 	p.proposal.Company, p.proposal.Routine = req.Batch.Parts, true
-	c := command{kind: cmdWrite, stats: req.Stats, writes: req.writes.Repr()}
+	c := command{kind: cmdWrite, stats: req.Stats, spills: req.SpillChanges, writes: req.writes.Repr()}
 	if len(req.Outcomes) > 0 {
 		req.trigger = appendOutcomes(req.trigger[:0], req.Outcomes)
 		c.trigger = req.trigger
@@ -53,9 +53,6 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 	// Write the table now, because other commands of the range wait while one is applied.
 	if len(c.writes) <= r.cfg.MaxCommandBytes {
 		p.bulk.Store(r.newBulkWrite(c.writes))
-	}
-	if moves := req.writes.Moves(); moves != nil {
-		c.writes, c.moves = moves, true
 	}
 	if p.early = req.early; p.early != nil {
 		p.early.guard, req.guard, p.proposal.Appended = req.guard, nil, p.early.appended

@@ -26,8 +26,16 @@ func WriteRemoval(b *storage.Batch, id keys.RangeID, minID keys.ReplicaID, spans
 }
 
 // WriteRecoveredState adds a new range to b. The range takes over the data in e between its bounds, and refuses reads at or below
-// gcThreshold. WriteRecoveredState reads all of this data.
-func WriteRecoveredState(b *storage.Batch, e storage.Reader, desc *kv.RangeDescriptor, gcThreshold hlc.Timestamp) error {
+// gcThreshold. WriteRecoveredState reads all of this data. old has the ranges to which the data may have belonged.
+func WriteRecoveredState(b *storage.Batch, e storage.Reader, desc *kv.RangeDescriptor, old []keys.RangeID, gcThreshold hlc.Timestamp) error {
+	inherited := new(mvcc.Spills)
+	for _, id := range old {
+		spills, err := loadSpills(e, id)
+		if err != nil {
+			return err
+		}
+		inherited = writeSpills(b, desc.RangeID, inherited, spills.Within(keys.Span{Start: desc.Start, End: desc.End}))
+	}
 	stats, err := mvcc.ComputeStats(e, desc.Start, desc.End)
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/latch"
+	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/outcome"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tscache"
@@ -38,6 +39,7 @@ type Replica struct {
 	// gcThreshold and intents are copies of state.gcThreshold and state.stats.Intents, which can be read without the mutex.
 	gcThreshold atomic.Uint64
 	intents     atomic.Int64
+	spills      atomic.Pointer[mvcc.Spills]
 	// writtenBefore is the highest argument of WrittenBefore.
 	writtenBefore hlc.Maximum
 	// refuse, if set, is the error for all requests. The replica is destroyed or frozen, or it does not know the outcome of a
@@ -121,8 +123,10 @@ func New(cfg Config) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
-	if ok {
-		r.install(d, members, s, 0)
+	if r.spills.Store(new(mvcc.Spills)); ok {
+		if err := r.install(d, members, s, 0); err != nil {
+			return nil, err
+		}
 	}
 	r.p = cfg.NewParticipant(r)
 	r.p.LeaseEnded(r.notLeaseholder(raftgroup.Lease{}))
@@ -131,7 +135,12 @@ func New(cfg Config) (*Replica, error) {
 
 // install sets the replica's fields from the state in the engine. The outcomes of the commits in this state count as forgotten.
 // lastOutcome is the time of the last one, or zero if that is unknown.
-func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s state, lastOutcome hlc.Timestamp) {
+func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s state, lastOutcome hlc.Timestamp) error {
+	spills, err := loadSpills(r.cfg.Engine, r.cfg.RangeID)
+	if err != nil {
+		return err
+	}
+	r.spills.Store(spills)
 	r.mu.Lock()
 	r.mu.state, r.mu.members = s, members
 	r.mu.termBegan = r.cfg.Clock.Now()
@@ -147,6 +156,7 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 		lastOutcome = r.cfg.Clock.Now().Add(r.cfg.Clock.Width())
 	}
 	r.outcomes.Forget(lastOutcome)
+	return nil
 }
 
 func (r *Replica) setFrozen(frozen bool) {

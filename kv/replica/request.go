@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/latch"
+	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/outcome"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tscache"
@@ -38,6 +39,8 @@ type Request struct {
 	ReadTS hlc.Timestamp
 	// NoIntents says that the range has no intents.
 	NoIntents bool
+	// Spills is the result of Replica.Spills from before the first read.
+	Spills *mvcc.Spills
 
 	// ReadSpans are additional spans to latch for reading. The participant sets them when it returns ErrWiden.
 	ReadSpans []keys.Span
@@ -46,6 +49,8 @@ type Request struct {
 	Resolves bool
 	// Stats is the change that the writes make to the range's statistics. The participant sets it.
 	Stats Stats
+	// SpillChanges are replicated with the writes. The participant sets them.
+	SpillChanges []mvcc.SpillChange
 	// Outcomes has the transactions that the writes commit here. The participant sets it, and all replicas remember them. It may
 	// be set only if there are writes.
 	Outcomes []outcome.Commit
@@ -118,7 +123,10 @@ func (req *Request) Writes() *storage.Batch {
 
 // writeBytes estimates the size of the writes of b, so that a large batch need not be copied as it grows.
 func writeBytes(b *kv.Batch) (n int) {
-	const overhead = 96 // of an intent
+	overhead := 96 // of an intent
+	if b.Txn != nil && b.Txn.Spilled {
+		overhead = 32
+	}
 	for i := range b.Ops {
 		if o := &b.Ops[i]; o.Kind.IsWrite() {
 			n += len(o.Key) + len(o.Value) + overhead
@@ -206,6 +214,8 @@ func (req *Request) declare(write bool) {
 			l = latch.Latch{Span: keys.Span{Start: req.recordKey(o.PushTxn.ID)}, Write: how == kv.LatchWriteRecord}
 		case kv.LatchCollect:
 			l = latch.Latch{Span: collections, Write: true}
+		case kv.LatchTidy:
+			req.latches, l.Write = append(req.latches, latch.Latch{Span: collections, Write: true}), true
 		case kv.LatchOnDemand:
 			continue
 		default:

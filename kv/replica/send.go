@@ -145,7 +145,7 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			r.unlatch(req)
 			return err
 		}
-		req.Cache = r.tsc.Load()
+		req.Cache, req.Spills = r.tsc.Load(), r.Spills()
 		req.NoIntents = r.intents.Load() == 0 || invariant.Mutated(invariant.IgnoreIntents)
 		req.sequenced = true
 		ok, err = r.p.Sequence(req)
@@ -232,13 +232,15 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 	return err
 }
 
-func (req *Request) hasWrites() bool { return req.writes != nil && !req.writes.Empty() }
+func (req *Request) hasWrites() bool {
+	return req.writes != nil && !req.writes.Empty() || len(req.SpillChanges) > 0
+}
 
 func (req *Request) resetWrites() {
 	if req.writes != nil {
 		req.writes.Reset()
 	}
-	req.Stats, req.early = Stats{}, nil
+	req.Stats, req.SpillChanges, req.early = Stats{}, nil, nil
 	req.Outcomes = req.Outcomes[:0]
 }
 
@@ -321,7 +323,7 @@ func (r *Replica) readInconsistent(ctx context.Context, req *Request) error {
 	if !kv.PlainReads(req.Batch.Ops) {
 		return errInconsistentWrite
 	}
-	req.NoIntents = true
+	req.NoIntents, req.Spills = true, r.Spills()
 	req.sequenced = true
 	return r.p.Evaluate(ctx, req)
 }

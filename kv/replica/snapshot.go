@@ -159,7 +159,9 @@ func (r *Replica) ApplySnapshot(meta raftgroup.SnapshotMeta, files []string) err
 	if err != nil {
 		return fmt.Errorf("replica: snapshot of %s: %w", r.cfg.RangeID, err)
 	}
-	r.install(loaded, members, s, data.LastOutcome)
+	if err := r.install(loaded, members, s, data.LastOutcome); err != nil {
+		return err
+	}
 	if f := r.cfg.Hooks.DescriptorChanged; f != nil {
 		f(r, loaded)
 	}

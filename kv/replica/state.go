@@ -19,12 +19,14 @@ import (
 //	desc       kv.RangeDescriptor
 //	members    Raft configuration at the applied index:
 //	           version 1, then kind u8, replica u32, store u32 for each member
+//	spill ID   mvcc.Spill of the transaction with this ID (spills.go)
 //	tombstone  version 1, then u32: the lowest replica id that is still permitted (I5);
 //	           the only item of a removed replica
 const (
 	suffixState     = "state"
 	suffixDesc      = "desc"
 	suffixMembers   = "members"
+	suffixSpill     = "spill"
 	suffixTombstone = "tombstone"
 )
 

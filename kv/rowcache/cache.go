@@ -126,13 +126,18 @@ func edge(span keys.Span, reverse bool) (keys.Key, side) {
 	return span.Start, at
 }
 
-// Put reports a new version of a key, or a new value of a key without versions. An older version than the known one has no effect.
-func (c *Cache) Put(e Entry) {
-	if len(e.Key) > KeyBytesMax {
-		c.Drop(keys.Span{Start: e.Key, End: keys.Next(e.Key)})
+// Put reports a new version of a key, or a new value of a key without versions. An older version does not replace the known one.
+func (c *Cache) Put(e Entry) { c.put(&write{Entry: e.stored()}) }
+
+// PutAbove is like Put for a version that many readers will pass. The cache also keeps the version below it (Entry.Older).
+func (c *Cache) PutAbove(e Entry) { c.put(&write{Entry: e.stored(), keepsOlder: true}) }
+
+func (c *Cache) put(w *write) {
+	if len(w.Key) > KeyBytesMax {
+		c.Drop(keys.Span{Start: w.Key, End: keys.Next(w.Key)})
 		return
 	}
-	c.apply(&write{Entry: e.stored()})
+	c.apply(w)
 }
 
 // Remove reports the removal of a version, or of a key without versions if ts is zero. The older versions must be removed with it.
@@ -186,7 +191,11 @@ func (c *Cache) applyToPage(p *page, w *write) bool {
 	var halves []*page
 	before := cap(p.records)
 	if size := recordsLen(entries); len(entries) <= pageEntriesMax && size <= pageBytesMax {
-		p.store(entries, max(size/4, min(4*w.recordLen(), pageBytesMax)))
+		spare := max(size/4, min(4*w.recordLen(), pageBytesMax))
+		if w.keepsOlder {
+			spare = max(spare, size) // a large statement will probably write the neighbours too
+		}
+		p.store(entries, spare)
 	} else {
 		halves = paginate(p.span, entries)
 	}

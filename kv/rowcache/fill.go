@@ -87,6 +87,14 @@ func (f *Fill) Add(e Entry) keys.Key {
 	return f.entries[len(f.entries)-1].Key
 }
 
+// AddOlder gives the last entry its next older version. The zero Entry says that there is none.
+func (f *Fill) AddOlder(older Entry) {
+	last := &f.entries[len(f.entries)-1]
+	f.records = slices.Grow(f.records, ValueBytesMax)
+	*last = last.above(older, f.records[len(f.records):])
+	f.records, f.size = f.records[:len(f.records)+len(last.older)], f.size+len(last.older)
+}
+
 // Has reports whether the entries are enough for this number of pages, or for as many as a Fill may have.
 func (f *Fill) Has(pages int) bool {
 	pages = min(max(pages, f.pagesMin), fillPagesMax)
@@ -106,7 +114,7 @@ func (f *Fill) noteLocked(w *write) {
 	}
 	f.writeBytes += w.recordLen()
 	f.void = f.writeBytes > fillWriteBytesMax
-	f.writes = append(f.writes, write{Entry{keys.Clone(w.Key), bytes.Clone(w.Value), w.TS}, w.removes})
+	f.writes = append(f.writes, write{Entry{Key: keys.Clone(w.Key), Value: bytes.Clone(w.Value), TS: w.TS}, w.removes, w.keepsOlder})
 }
 
 // Finish ends the Fill, whose entries are all those in span. The span must lie within Gap. If it is empty, the Fill has failed.

@@ -19,6 +19,25 @@ type Entry struct {
 	Value []byte
 	// TS is the timestamp of the version, or zero.
 	TS hlc.Timestamp
+	// older has the timestamp and the value of the next older version, or is empty if the cache does not know it.
+	older []byte
+}
+
+// Older returns the next older version of the key. Its TS is zero if there is none. The cache knows it only after Cache.PutAbove or
+// Fill.AddOlder.
+func (e *Entry) Older() (older Entry, known bool) {
+	if len(e.older) == 0 {
+		return older, false
+	}
+	return Entry{Key: e.Key, Value: e.older[timestampLen:], TS: hlc.Timestamp(binary.LittleEndian.Uint64(e.older))}, true
+}
+
+// above returns e with the next older version, unless a value is withheld or both are too long. It uses the memory of buf.
+func (e Entry) above(older Entry, buf []byte) Entry {
+	if !e.Withheld() && (older.TS == 0 || !older.Withheld()) && len(e.Value)+timestampLen+len(older.Value) <= ValueBytesMax {
+		e.older = append(binary.LittleEndian.AppendUint64(buf[:0], uint64(older.TS)), older.Value...)
+	}
+	return e
 }
 
 // Withheld reports whether the cache lacks the value, because it is empty or longer than ValueBytesMax.
@@ -32,10 +51,10 @@ const (
 
 // An entry is stored as a record. Integers are little-endian.
 //
-//	+------------+--------------+--------+-----+-------+
-//	| keyLen u16 | valueLen u16 | ts u64 | key | value |
-//	+------------+--------------+--------+-----+-------+
-const recordHeaderLen = 12
+//	+------------+--------------+--------+--------------+-----+-------+-------+
+//	| keyLen u16 | valueLen u16 | ts u64 | olderLen u16 | key | value | older |
+//	+------------+--------------+--------+--------------+-----+-------+-------+
+const recordHeaderLen, timestampLen = 14, 8
 
 // stored returns e without a value that is too long.
 func (e Entry) stored() Entry {
@@ -45,12 +64,13 @@ func (e Entry) stored() Entry {
 	return e
 }
 
-func (e *Entry) recordLen() int { return recordHeaderLen + len(e.Key) + len(e.Value) }
+func (e *Entry) recordLen() int { return recordHeaderLen + len(e.Key) + len(e.Value) + len(e.older) }
 
 func appendRecord(dst []byte, e Entry) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(e.Key))|uint32(len(e.Value))<<16)
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(e.TS))
-	return append(append(dst, e.Key...), e.Value...)
+	dst = binary.LittleEndian.AppendUint16(dst, uint16(len(e.older)))
+	return append(append(append(dst, e.Key...), e.Value...), e.older...)
 }
 
 // slot locates a record. Its upper bits are those of the key's head, and the lower ones are the offset of the record.
@@ -66,7 +86,13 @@ func (s slot) entry(records []byte) Entry {
 	lens := binary.LittleEndian.Uint32(r)
 	keyEnd := recordHeaderLen + int(lens&0xffff)
 	end := keyEnd + int(lens>>16)
-	return Entry{Key: r[recordHeaderLen:keyEnd:keyEnd], Value: r[keyEnd:end:end], TS: hlc.Timestamp(binary.LittleEndian.Uint64(r[4:]))}
+	older := r[end : end+int(binary.LittleEndian.Uint16(r[12:]))]
+	return Entry{r[recordHeaderLen:keyEnd:keyEnd], r[keyEnd:end:end], hlc.Timestamp(binary.LittleEndian.Uint64(r[4:])), older}
+}
+
+func (s slot) key(records []byte) keys.Key {
+	r := records[s&offsetMask:]
+	return r[recordHeaderLen : recordHeaderLen+int(binary.LittleEndian.Uint16(r))]
 }
 
 // head returns the eight bytes of key after the first skip ones, padded with zeros. Among keys that share these first bytes, a
@@ -159,7 +185,7 @@ func (p *page) search(key keys.Key) (i int, found bool) {
 		s := p.slots[mid]
 		less := s < h
 		if s&^offsetMask == h {
-			order := bytes.Compare(s.entry(p.records).Key, key)
+			order := bytes.Compare(s.key(p.records), key)
 			if order == 0 {
 				return mid, true
 			}
@@ -177,18 +203,21 @@ func (p *page) search(key keys.Key) (i int, found bool) {
 // tryApply applies a write in the span, if the page has room for it.
 func (p *page) tryApply(w *write) bool {
 	i, found := p.search(w.Key)
-	switch {
-	case w.removes:
-		if found && p.slots[i].entry(p.records).TS == w.TS {
-			p.n = len(slices.Delete(p.slots[:p.n], i, i+1))
-		}
-	case found && p.slots[i].entry(p.records).TS > w.TS:
-	case !found && p.n == pageEntriesMax, len(p.records)+w.recordLen() > cap(p.records):
+	var old Entry
+	if found {
+		old = p.slots[i].entry(p.records)
+	}
+	var buf [256]byte
+	switch e, changes := w.result(old, buf[:]); {
+	case !changes:
+	case e.Key == nil:
+		p.n = len(slices.Delete(p.slots[:p.n], i, i+1))
+	case !found && p.n == pageEntriesMax, len(p.records)+e.recordLen() > cap(p.records):
 		return false
 	case found:
-		p.slots[i] = p.appendRecord(w.Entry)
+		p.slots[i] = p.appendRecord(e)
 	default:
-		p.n = len(slices.Insert(p.slots[:p.n], i, p.appendRecord(w.Entry)))
+		p.n = len(slices.Insert(p.slots[:p.n], i, p.appendRecord(e)))
 	}
 	return true
 }
@@ -203,21 +232,37 @@ func (p *page) appendEntries(dst []Entry) []Entry {
 // write is the change of one key.
 type write struct {
 	Entry
-	removes bool
+	removes, keepsOlder bool
+}
+
+// result returns the entry of a key after the write. An entry with a nil Key stands for none. buf is as for Entry.above.
+func (w *write) result(old Entry, buf []byte) (e Entry, changes bool) {
+	switch {
+	case old.TS > w.TS: // the write may have changed the next older version
+		return Entry{Key: old.Key, Value: old.Value, TS: old.TS}, len(old.older) > 0
+	case w.removes:
+		return e, old.Key != nil && old.TS == w.TS
+	case w.keepsOlder && old.TS < w.TS:
+		return w.above(old, buf), true
+	}
+	return w.Entry, true
 }
 
 // applyTo is like page.tryApply for a sorted list.
 func (w *write) applyTo(entries []Entry) []Entry {
 	i, found := slices.BinarySearchFunc(entries, w.Key, func(e Entry, key keys.Key) int { return bytes.Compare(e.Key, key) })
-	switch {
-	case w.removes:
-		if found && entries[i].TS == w.TS {
-			return slices.Delete(entries, i, i+1)
-		}
-	case !found:
-		return slices.Insert(entries, i, w.Entry)
-	case entries[i].TS <= w.TS:
-		entries[i] = w.Entry
+	var old Entry
+	if found {
+		old = entries[i]
+	}
+	switch e, changes := w.result(old, nil); {
+	case !changes:
+	case e.Key == nil:
+		return slices.Delete(entries, i, i+1)
+	case found:
+		entries[i] = e
+	default:
+		return slices.Insert(entries, i, e)
 	}
 	return entries
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/longbytes"
 )
 
-// Batch collects writes. Each Raft entry has the bytes of a Batch (Repr or Moves). They are physical writes, so all replicas that apply
+// Batch collects writes. Each Raft entry has the bytes of a Batch (Repr). They are physical writes, so all replicas that apply
 // them reach the same state. One goroutine at a time may use a Batch.
 //
 // The write methods return no errors. They panic if the batch is closed or exceeds 4 GiB, which is a bug of the caller.
@@ -23,8 +23,6 @@ type Batch struct {
 	e *Engine
 	// rangeKeys is true if the batch may have a range tombstone.
 	rangeKeys bool
-	// versions and moves count the calls of PutVersion and NoteMove.
-	versions, moves int32
 }
 
 // NewBatch returns an empty batch that cannot be read. The caller must close it.
@@ -67,11 +65,14 @@ func (b *Batch) Clear(key keys.Key) {
 
 // PutVersion sets the version of key at ts. The value is head followed by value.
 func (b *Batch) PutVersion(key keys.Key, ts hlc.Timestamp, head byte, value []byte) {
-	op := b.b.SetDeferred(len(key)+1+suffixLen, 1+len(value))
+	b.PutVersionWithHeader(key, ts, []byte{head}, value)
+}
+
+// PutVersionWithHeader is like PutVersion for a head of several bytes.
+func (b *Batch) PutVersionWithHeader(key keys.Key, ts hlc.Timestamp, header, value []byte) {
+	op := b.b.SetDeferred(len(key)+1+suffixLen, len(header)+len(value))
 	putVersion(op.Key, key, ts)
-	op.Value[0] = head
-	b.versions++
-	longbytes.Copy(op.Value[1:], value)
+	longbytes.Copy(op.Value[copy(op.Value, header):], value)
 	must(op.Finish())
 }
 
@@ -109,11 +110,6 @@ func (b *Batch) ClearSpan(span keys.Span) {
 		b.rangeKeys = true
 		must(b.b.RangeKeyDelete(start, end, nil))
 	}
-}
-
-// ClearUnversioned removes all keys in span, which must not have versioned keys.
-func (b *Batch) ClearUnversioned(span keys.Span) {
-	must(b.b.DeleteRange(AppendKey(nil, span.Start), AppendKey(nil, span.End), nil))
 }
 
 // Repr returns the batch as bytes: a header of 12 bytes and one record for each write (pebble/batchrepr). The memory belongs to

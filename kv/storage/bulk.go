@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
@@ -18,11 +17,10 @@ func (e *Engine) IsBulk(repr []byte) bool { return len(repr) >= e.bulkBytes }
 // BulkWrite has the writes of a batch as a sorted table. Its ingestion costs much less than Apply and Commit, which write the data
 // to a memtable, then to a table in level 0, and then to tables in lower levels.
 type BulkWrite struct {
-	e         *Engine
-	repr      []byte
-	span      keys.Span // of the keys in the table
-	path      string
-	deletions []deletion
+	e    *Engine
+	repr []byte
+	span keys.Span // of the keys in the table
+	path string
 	// newest is the greatest timestamp in the table.
 	newest hlc.Timestamp
 }
@@ -31,13 +29,13 @@ type BulkWrite struct {
 // call Ingest or Discard, and keep repr unchanged until then.
 //
 // The batch must be large and set keys in ascending order, and the engine must have nothing between the first and the last of
-// them. It may also clear a few lower keys and spans, as the resolution of intents does. For other batches, NewBulkWrite returns
-// nil. It also returns nil if the table cannot be written, for example to a full disk.
+// them. For other batches, NewBulkWrite returns nil.
+// It also returns nil if the table cannot be written, for example to a full disk.
 func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 	if !e.IsBulk(repr) {
 		return nil
 	}
-	first, last, deletions, ok := ascendingSets(repr)
+	first, last, ok := ascendingSets(repr)
 	if !ok {
 		return nil
 	}
@@ -46,7 +44,7 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 		return nil
 	}
 	defer e.stalls.wait()()
-	w := &BulkWrite{e: e, repr: repr, span: span, path: path, deletions: deletions}
+	w := &BulkWrite{e: e, repr: repr, span: span, path: path}
 	if err := w.writeTable(); err != nil {
 		e.opts.Logger.Errorf("storage: write bulk table: %v", err)
 		w.Discard()
@@ -55,12 +53,11 @@ func (e *Engine) NewBulkWrite(repr []byte, path string) *BulkWrite {
 	return w
 }
 
-// Ingest adds the table to the engine, and the deletions of the batch to rest. If this fails, it returns false and changes
+// Ingest adds the table to the engine. If this fails, it returns false and changes
 // nothing. No other goroutine may write the table's span meanwhile.
 //
-// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits and
-// the deletions are lost.
-func (w *BulkWrite) Ingest(rest *Batch) bool {
+// Unlike the writes of Commit, the table is durable at once. So after a crash, it can be present although earlier commits are lost.
+func (w *BulkWrite) Ingest() bool {
 	e := w.e
 	defer e.stalls.wait()()
 	defer e.gaps.end(e.gaps.begin(change{spans: []keys.Span{w.span}}))
@@ -77,13 +74,6 @@ func (w *BulkWrite) Ingest(rest *Batch) bool {
 	}
 	if alone {
 		e.cacheIngested(w.repr)
-	}
-	for _, d := range w.deletions {
-		if d.end == nil {
-			must(rest.b.Delete(d.start, nil))
-		} else {
-			must(rest.b.DeleteRange(d.start, d.end, nil))
-		}
 	}
 	return true
 }
@@ -115,32 +105,19 @@ func (w *BulkWrite) writeTable() error {
 	return errors.Join(err, table.Close())
 }
 
-// deletion clears the engine keys in [start, end), or only start if end is nil.
-type deletion struct{ start, end []byte }
-
-// deletionsMax is the maximum number of deletions in a batch that is ingested.
-const deletionsMax = 1000
-
-// ascendingSets returns the first and the last engine key that a batch sets, and its deletions. ok is true if the keys ascend, and
-// if the batch otherwise has only deletions below the first key.
-func ascendingSets(repr []byte) (first, last []byte, deletions []deletion, ok bool) {
+// ascendingSets returns the first and the last engine key of a batch. ok is true if the batch only sets keys, in ascending order.
+func ascendingSets(repr []byte) (first, last []byte, ok bool) {
 	for r := batchrepr.Read(repr); ; {
-		kind, ek, value, more, err := r.Next()
+		kind, ek, _, more, err := r.Next()
 		switch {
 		case !more:
-			reaches := func(d deletion) bool {
-				return compare(d.start, first) >= 0 || d.end != nil && compare(d.end, first) > 0
-			}
-			return first, last, deletions, err == nil && first != nil && !slices.ContainsFunc(deletions, reaches)
-		case kind == pebble.InternalKeyKindSet && first == nil:
-			first, last = ek, ek
-		case kind == pebble.InternalKeyKindSet && compare(last, ek) < 0:
-			last = ek
-		case (kind == pebble.InternalKeyKindDelete || kind == pebble.InternalKeyKindRangeDelete) && len(deletions) < deletionsMax:
-			deletions = append(deletions, deletion{ek, value})
-		default:
-			return nil, nil, nil, false
+			return first, last, err == nil && first != nil
+		case kind != pebble.InternalKeyKindSet || first != nil && compare(last, ek) >= 0:
+			return nil, nil, false
+		case first == nil:
+			first = ek
 		}
+		last = ek
 	}
 }
 

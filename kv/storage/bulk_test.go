@@ -48,13 +48,8 @@ func TestBulkWrite(t *testing.T) {
 		}, false},
 		{"cleared span around a new key", func(b *Batch) {
 			b.PutVersion(keys.Key("k1"), 3, 0, make([]byte, 2000))
-			b.ClearUnversioned(keys.Span{Start: keys.Key("j"), End: keys.Key("k2")})
+			b.ClearSpan(keys.Span{Start: keys.Key("j"), End: keys.Key("k2")})
 		}, false},
-		{"resolution", func(b *Batch) {
-			b.Clear(keys.Key("h"))
-			b.PutVersion(keys.Key("k1"), 3, 0, make([]byte, 2000))
-			b.ClearUnversioned(keys.Span{Start: keys.Key("i"), End: keys.Key("j")})
-		}, true},
 		{"around existing data", func(b *Batch) {
 			for i := range 20 {
 				version(b, fmt.Sprintf("k%03d", 490+i), 8)
@@ -74,13 +69,8 @@ func TestBulkWrite(t *testing.T) {
 	} {
 		b := e.NewBatch()
 		test.write(b)
-		commit(t, e, func(rest *Batch) {
-			w := e.NewBulkWrite(b.Repr(), "bulk.sst")
-			require.Equal(t, test.want, w != nil && w.Ingest(rest), test.name)
-		})
-		if test.name == "resolution" {
-			require.NoError(t, e.Flush()) // only the table is durable at once
-		}
+		w := e.NewBulkWrite(b.Repr(), "bulk.sst")
+		require.Equal(t, test.want, w != nil && w.Ingest(), test.name)
 		if test.want {
 			commit(t, other, func(o *Batch) { require.NoError(t, o.Apply(b.Repr())) })
 		}

@@ -64,14 +64,10 @@ func (c *change) each(yield func(keys.Span) bool) {
 		switch kind {
 		case pebble.InternalKeyKindDelete:
 			continue
-		case pebble.InternalKeyKindRangeDelete:
-			if span.End = userKey(value); keys.Intents.Contains(span.Start) && keys.Intents.Contains(span.End) {
-				continue
-			}
 		case pebble.InternalKeyKindRangeKeySet, pebble.InternalKeyKindRangeKeyUnset:
 			value, _, _ = takeString(value)
 			fallthrough
-		case pebble.InternalKeyKindRangeKeyDelete:
+		case pebble.InternalKeyKindRangeDelete, pebble.InternalKeyKindRangeKeyDelete:
 			span.End = userKey(value)
 		}
 		if !yield(span) {

@@ -133,7 +133,8 @@ func TestEveryChangeCutsGaps(t *testing.T) {
 			return commitWrites(b.e, func(b *Batch) { b.ClearSpan(cachedSpan(0, n)) })
 		},
 		"bulk write": func(t *testing.T, b *Batch) error {
-			return commitWrites(b.e, func(rest *Batch) { require.True(t, b.e.NewBulkWrite(b.Repr(), "bulk").Ingest(rest)) })
+			require.True(t, b.e.NewBulkWrite(b.Repr(), "bulk").Ingest())
+			return nil
 		},
 		"ingest":  func(t *testing.T, b *Batch) error { return b.e.Ingest(t.Context(), table(t, b)) },
 		"replace": func(t *testing.T, b *Batch) error { return b.e.Replace(t.Context(), table(t, b), cachedSpan(0, n)) },

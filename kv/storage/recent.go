@@ -47,8 +47,8 @@ func (e *Engine) VersionBound(key keys.Key) hlc.Timestamp {
 	return max(e.recent.slot(key).all.Load(), e.recent.floor.Load())
 }
 
-// EndBound is like VersionBound, but covers only the versions whose first byte is not 0. In package mvcc, these are tombstones
-// and replacements.
+// EndBound is like VersionBound, but covers only the versions whose first byte is not 0. In package mvcc, these are tombstones,
+// replacements and spilled versions.
 func (e *Engine) EndBound(key keys.Key) hlc.Timestamp {
 	if e.rows == nil {
 		return hlc.Max

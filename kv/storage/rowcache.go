@@ -119,12 +119,7 @@ func marginStart(it *pebble.Iterator, key, lower keys.Key) (keys.Key, error) {
 
 // readEntries adds the first entry of each key from start on to f. It returns the key at which it has stopped.
 func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages int) (end keys.Key, err error) {
-	var last keys.Key
-	for valid := it.SeekGE(AppendKey(nil, start)); valid; valid = it.Next() {
-		// Most keys have one version, and Next is much cheaper than NextPrefix.
-		if last != nil && bytes.Equal(userKey(it.Key()), last) && !it.NextPrefix() {
-			break
-		}
+	for valid := it.SeekGE(AppendKey(nil, start)); valid; {
 		key, ts, _, err := DecodeKey(it.Key())
 		if _, covered := it.HasPointAndRange(); err != nil || covered || f.Has(pages) || len(key) > rowcache.KeyBytesMax {
 			return keys.Clone(key), err
@@ -133,49 +128,51 @@ func readEntries(it *pebble.Iterator, start keys.Key, f *rowcache.Fill, pages in
 		if err != nil {
 			return nil, err
 		}
-		last = f.Add(rowcache.Entry{Key: key, Value: value, TS: ts})
+		key, spilled := f.Add(rowcache.Entry{Key: key, Value: value, TS: ts}), isSpilled(value)
+		valid = it.Next() // most keys have one version, and Next is much cheaper than NextPrefix
+		more := valid && bytes.Equal(userKey(it.Key()), key)
+		var older rowcache.Entry
+		if spilled && more {
+			_, older.TS, _, _ = DecodeKey(it.Key())
+			if older.Value, err = it.ValueAndErr(); err != nil {
+				return nil, err
+			}
+		}
+		if spilled {
+			f.AddOlder(older)
+		}
+		if more {
+			valid = it.NextPrefix()
+		}
 	}
 	return f.Gap.End, it.Error()
 }
 
+// SpilledBit marks the first byte of a spilled version (package mvcc). Readers pass such a version until it commits, so the row cache also
+// keeps the version below it.
+const SpilledBit = 1 << 7
+
+func isSpilled(value []byte) bool { return len(value) > 0 && value[0] >= SpilledBit }
+
 // userKey returns an engine key without its sentinel and version.
 func userKey(ek []byte) keys.Key { return ek[:split(ek)-1] }
 
-// intentsCachedMax is the number of ascending intents from which a batch removes their pages instead of updating them. Such intents
-// belong to a large transaction, and are usually read only once, by their resolution. A batch can also have the intents of many small
-// transactions, whose keys start low again for each.
-const intentsCachedMax = 1000
-
 // updateRowCache passes the writes of a committed batch to the row cache and to VersionBound.
 func (e *Engine) updateRowCache(repr []byte) {
-	var dropped keys.Span
-	var lastIntent keys.Key
-	ascending := 0
 	for r := batchrepr.Read(repr); e.rows != nil; {
 		kind, ek, value, ok, _ := r.Next()
 		if !ok {
 			return
 		}
 		key, ts, versioned, _ := DecodeKey(ek)
-		if dropped.Contains(key) && (kind == pebble.InternalKeyKindSet || kind == pebble.InternalKeyKindDelete) {
-			continue // later fills find the whole batch in the engine
-		}
-		if kind == pebble.InternalKeyKindSet && keys.Intents.Contains(key) {
-			if ascending++; bytes.Compare(key, lastIntent) < 0 {
-				ascending = 1
-			}
-			if lastIntent = key; ascending >= intentsCachedMax {
-				if index, ok := keys.IndexOf(key); ok {
-					dropped = index
-					e.rows.Drop(index)
-					continue
-				}
-			}
-		}
 		switch kind {
 		case pebble.InternalKeyKindSet:
 			if versioned {
 				e.recent.add(key, ts, value)
+			}
+			if versioned && isSpilled(value) {
+				e.rows.PutAbove(rowcache.Entry{Key: key, Value: value, TS: ts})
+				continue
 			}
 			// Stale rows of the catalog would stop a simulation before its checkers run.
 			if !invariant.Mutated(invariant.StaleRows) || ts%17 != 1 || bytes.Compare(key, keys.TablePrefix(nil, keys.FirstUserTable)) < 0 {
@@ -205,6 +202,9 @@ func (e *Engine) CacheCovers(key keys.Key) (known bool) {
 	}
 	return known
 }
+
+// entryValueBytes is the size of a version of an index entry that has only a key. Queries read little of a new index.
+const entryValueBytes = 3
 
 // cacheIngested puts the rows of an ingested batch into the row cache, as long as this has room to spare. A load is usually followed
 // by reads of all its rows. The rows must be the only ones between their first and their last key, and no commit may write there.
@@ -236,14 +236,16 @@ func (e *Engine) cacheIngested(repr []byte) {
 		}
 		if f == nil {
 			index, ok := keys.IndexOf(key)
-			if !ok || len(key) > rowcache.KeyBytesMax || len(value) > rowcache.ValueBytesMax || !e.rows.HalfEmpty() {
+			if !ok || len(key) > rowcache.KeyBytesMax || len(value) <= entryValueBytes || len(value) > rowcache.ValueBytesMax || !e.rows.HalfEmpty() {
 				return
 			}
 			if f, read.Start = e.rows.BeginFill(keys.Span{Start: key}, false, index), key; f == nil {
 				return
 			}
 		}
-		f.Add(rowcache.Entry{Key: key, Value: value, TS: ts})
+		if f.Add(rowcache.Entry{Key: key, Value: value, TS: ts}); isSpilled(value) {
+			f.AddOlder(rowcache.Entry{}) // a spill has one version of each key
+		}
 		last = key
 	}
 }

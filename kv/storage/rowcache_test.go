@@ -99,7 +99,8 @@ func TestRowCacheFollowsEveryChange(t *testing.T) {
 			b := e.NewBatch()
 			defer b.Close()
 			rows(b)
-			return commitWrites(e, func(rest *Batch) { require.True(t, e.NewBulkWrite(b.Repr(), "bulk").Ingest(rest)) })
+			require.True(t, e.NewBulkWrite(b.Repr(), "bulk").Ingest())
+			return nil
 		}, 200},
 		"bulk write beside a commit": {false, func(t *testing.T, e *Engine) error {
 			b := e.NewBatch()
@@ -107,7 +108,8 @@ func TestRowCacheFollowsEveryChange(t *testing.T) {
 			rows(b)
 			w := e.NewBulkWrite(b.Repr(), "bulk")
 			require.NoError(t, commitWrites(e, func(b *Batch) { b.PutVersion(append(cachedKey(200), 1), 5, 0, nil) }))
-			return commitWrites(e, func(rest *Batch) { require.True(t, w.Ingest(rest)) })
+			require.True(t, w.Ingest())
+			return nil
 		}, 201},
 		"ingest":  {false, func(t *testing.T, e *Engine) error { return e.Ingest(t.Context(), export(t, e)) }, 200},
 		"replace": {false, func(t *testing.T, e *Engine) error { return e.Replace(t.Context(), export(t, e), span) }, 200},
@@ -156,33 +158,19 @@ func TestRowCacheFollowsEveryChange(t *testing.T) {
 	}
 }
 
-// TestLargeWritesAndRowCache checks that the rows of a bulk write enter the cache, and that many intents do not.
+// TestLargeWritesAndRowCache checks that the rows of a bulk write enter the cache.
 func TestLargeWritesAndRowCache(t *testing.T) {
-	const n = 3 * intentsCachedMax
+	const n = 3000
 	e := openWithCache(t, 8<<20)
 	b := e.NewBatch()
 	defer b.Close()
 	for i := range n {
 		b.PutVersion(cachedKey(2*i), 5, 0, []byte("row"))
 	}
-	require.NoError(t, commitWrites(e, func(rest *Batch) { require.True(t, e.NewBulkWrite(b.Repr(), "bulk").Ingest(rest)) }))
+	require.True(t, e.NewBulkWrite(b.Repr(), "bulk").Ingest())
 	for i := range 2*n - 1 {
 		entry, known := e.rows.Get(cachedKey(i))
 		require.True(t, known && (entry.Key != nil) == (i%2 == 0), "key %d", i)
-	}
-
-	before := e.RowCacheMetrics().Bytes
-	_, known := e.CachedEntry(keys.Intent(nil, cachedKey(0)))
-	require.True(t, known)
-	require.NoError(t, commitWrites(e, func(b *Batch) {
-		for i := range n {
-			b.Put(keys.Intent(nil, cachedKey(i)), []byte("intent"))
-		}
-	}))
-	require.Equal(t, before, e.RowCacheMetrics().Bytes)
-	for i := range n {
-		entry, known := e.CachedEntry(keys.Intent(nil, cachedKey(i)))
-		require.True(t, known && entry.Key != nil, "intent %d", i)
 	}
 }
 
@@ -237,6 +225,6 @@ func TestVersionBound(t *testing.T) {
 	for i := 100; i < 200; i++ {
 		bulk.PutVersion(cachedKey(i), hlc.Timestamp(30+i%3), 0, nil)
 	}
-	require.NoError(t, commitWrites(e, func(rest *Batch) { require.True(t, e.NewBulkWrite(bulk.Repr(), "bulk").Ingest(rest)) }))
+	require.True(t, e.NewBulkWrite(bulk.Repr(), "bulk").Ingest())
 	require.EqualValues(t, 32, e.VersionBound(cachedKey(101)))
 }

@@ -29,7 +29,7 @@ func (s *Store) cleanIntents(ctx context.Context, h *handle) error {
 	d := h.r.Desc()
 	old := s.abandonedBefore()
 	var found []keys.Key
-	cur := mvcc.NewCursor(s.cfg.Engine)
+	cur := mvcc.NewCursor(s.cfg.Engine, h.r.Spills())
 	err := mvcc.ScanIntents(cur, d.Start, d.End, func(i *mvcc.Intent) bool {
 		if len(i.Writes) > 0 && i.Txn.WriteTS < old {
 			found = append(found, keys.Clone(i.Key))
@@ -49,6 +49,29 @@ func (s *Store) cleanIntents(ctx context.Context, h *handle) error {
 			return fmt.Errorf("clean up intents: %w", err)
 		}
 		s.metrics.IntentsCleaned.Add(1)
+	}
+	return nil
+}
+
+// cleanSpills stores the outcomes of old transactions with spilled versions. Readers keep them only in memory.
+func (s *Store) cleanSpills(ctx context.Context, h *handle) error {
+	c := s.cluster.Load()
+	for _, spill := range h.r.Spills().Pending() {
+		if c == nil || spill.Last >= s.abandonedBefore() {
+			continue
+		}
+		txn := spill.Txn
+		push := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPushTxn, Key: txn.Anchor, PushTxn: &txn, PushKind: kv.PushTouch}}}
+		err := c.Sender.Send(ctx, &push)
+		if o := &push.Ops[0]; err == nil && o.TxnStatus.Final() {
+			if o.Record != nil {
+				txn = o.Record.Txn
+			}
+			err = h.r.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpResolveIntent, Key: spill.Spans[0].Start, PushTxn: &txn, TxnStatus: o.TxnStatus}}})
+		}
+		if err != nil {
+			return fmt.Errorf("decide the spilled versions of %s: %w", txn.ID.Short(), err)
+		}
 	}
 	return nil
 }

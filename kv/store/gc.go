@@ -73,6 +73,9 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 			return 0, err
 		}
 	}
+	if err := s.cleanSpills(ctx, h); err != nil {
+		return 0, err
+	}
 	records, err := s.gc.hasRecords(h.r.Desc())
 	if err != nil {
 		return 0, err
@@ -194,7 +197,7 @@ func (c *collector) reclaim(ctx context.Context, id keys.RangeID, h *handle, thr
 	}
 	wanted := int64(gcMinBytes)
 	for start := d.Start; start != nil && wanted > 0; {
-		g, err := c.findGarbage(start, d.End, threshold, pins)
+		g, err := c.findGarbage(h.r.Spills(), start, d.End, threshold, pins)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return 0, 0, err
 		}
@@ -207,9 +210,9 @@ func (c *collector) reclaim(ctx context.Context, id keys.RangeID, h *handle, thr
 }
 
 // findGarbage returns the garbage for one command.
-func (c *collector) findGarbage(start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins) (mvcc.Garbage, error) {
+func (c *collector) findGarbage(spills *mvcc.Spills, start, end keys.Key, threshold hlc.Timestamp, pins kv.Pins) (mvcc.Garbage, error) {
 	snap := c.cfg.Engine.NewSnapshot()
-	g, err := mvcc.FindGarbage(snap, start, end, threshold, pins, gcBatch)
+	g, err := mvcc.FindGarbage(snap, spills, start, end, threshold, pins, gcBatch)
 	return g, errors.Join(err, snap.Close())
 }
 
@@ -235,7 +238,7 @@ func (c *collector) collect(ctx context.Context, id keys.RangeID, h *handle, thr
 		return err
 	}
 	for start := d.Start; start != nil; {
-		g, err := c.findGarbage(start, d.End, threshold, pins)
+		g, err := c.findGarbage(h.r.Spills(), start, d.End, threshold, pins)
 		if err != nil {
 			return versions, bytes, err
 		}

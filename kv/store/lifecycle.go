@@ -51,8 +51,9 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 				s.queues.compact.add(r.RangeID())
 			}
 		},
-		FollowerRead: func() { s.metrics.FollowerReads.Add(1) },
-		Wait:         s.countWait,
+		SpillsChanged: func(r *replica.Replica) { s.queues.tidy.add(r.RangeID()) },
+		FollowerRead:  func() { s.metrics.FollowerReads.Add(1) },
+		Wait:          s.countWait,
 		Background: func(f func(context.Context, kv.Sender)) {
 			// Other nodes can send reads just before Start.
 			var sender kv.Sender = s

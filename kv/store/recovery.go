@@ -139,7 +139,7 @@ func (s *Store) applyRecovery(plan *recovery.Plan) error {
 	for _, r := range own {
 		if r.Source == nil {
 			replica.WriteInitialState(b, &r.Desc)
-		} else if err := replica.WriteRecoveredState(b, s.cfg.Engine, &r.Desc, gcThreshold); err != nil {
+		} else if err := replica.WriteRecoveredState(b, s.cfg.Engine, &r.Desc, removed, gcThreshold); err != nil {
 			return err
 		}
 	}

@@ -41,7 +41,7 @@ type Store struct {
 	// reserved has the spans of the splits, merges and Raft snapshots that are being applied.
 	reserved reservations
 
-	queues struct{ directory, split, replicate, gc, compact, merge, consistency, remove *queue }
+	queues struct{ directory, split, replicate, gc, tidy, compact, merge, consistency, remove *queue }
 
 	checks checksums
 	// merges is a semaphore that permits one merge at a time.
@@ -86,6 +86,7 @@ func Open(cfg Config) (*Store, error) {
 	s.queues.split = newQueue("split", 1, s.processSplit)
 	s.queues.replicate = newQueue("replicate", 3, s.processReplicate)
 	s.queues.gc = newQueue("gc", readers, s.processGC)
+	s.queues.tidy = newQueue("tidy", readers, s.processTidy)
 	s.queues.compact = newQueue("compact", 1, s.gc.processCompact)
 	s.queues.merge = newQueue("merge", 1, s.processMerge)
 	s.queues.consistency = newQueue("consistency", readers, s.processConsistency)
@@ -279,7 +280,8 @@ func (s *Store) runQueues(ctx context.Context, sender kv.Sender) {
 }
 
 func (s *Store) allQueues() []*queue {
-	return []*queue{s.queues.directory, s.queues.split, s.queues.replicate, s.queues.gc, s.queues.compact, s.queues.merge, s.queues.consistency, s.queues.remove}
+	return []*queue{s.queues.directory, s.queues.split, s.queues.replicate, s.queues.gc, s.queues.tidy,
+		s.queues.compact, s.queues.merge, s.queues.consistency, s.queues.remove}
 }
 
 // background runs fn on a goroutine that Close waits for. If the store is closing, it does nothing and returns false.
@@ -604,6 +606,7 @@ func (s *Store) enqueue(id keys.RangeID, h *handle) {
 		s.queues.directory.add(id)
 	}
 	s.queues.gc.add(id)
+	s.queues.tidy.add(id)
 	if h.emptied.Load() || h.r.Frozen() || s.mayMergeIdle(h) {
 		s.queues.merge.add(id)
 	}

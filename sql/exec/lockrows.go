@@ -183,8 +183,6 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 			} else if !moved { // otherwise the change belongs to another row
 				continue
 			}
-		case changed && l.r.writes.ForeignWrites() == 0:
-			continue
 		case changed:
 			asRead = append(asRead, len(ks))
 		}
@@ -246,13 +244,13 @@ func (l *lockRowsOp) follow(h *heldRow, from, to []byte) error {
 }
 
 // changedByTransaction reports whether the transaction has changed a row of the input. The changes by the WITH queries of the statement
-// do not count. For UPDATE and DELETE it may miss a change, which saves a request: package write tests each row again.
+// do not count. Nor do those by an UPDATE or DELETE itself, which package write finds.
 func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
 	switch {
 	case l.r.writes.HasRow(key):
 		return false, nil
 	case l.n.ForChange:
-		return l.r.Txn.WroteSince(key, l.lastWrite), nil
+		return l.r.writes.WrittenByFunction(key, l.lastWrite)
 	}
 	return l.r.ChangedSinceMark(key)
 }

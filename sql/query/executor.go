@@ -172,7 +172,8 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 	if ex.state.FastPaths() {
 		st.FastPaths = run.FastPaths{
 			PushDown: ex.state.Vars.PushDown, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
-			Batches: true, Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
+			BufferKeys: int64(ex.state.Vars.WriteBufferKeys),
+			Batches:    true, Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
 		}
 	}
 	return ex.env.NewContext(st)

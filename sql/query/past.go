@@ -102,9 +102,6 @@ type pastTxn struct {
 func (pa *Past) beginPast(ts hlc.Timestamp) (*pastTxn, error) {
 	t := pa.state.Node.DB.Begin(txn.Options{Isolation: kv.RepeatableRead, Name: pa.state.Vars.ApplicationName, Session: pa.state.ID, AsOf: ts, AnyReplica: true})
 	t.SetLockTimeout(pa.state.Vars.Timeouts.Lock)
-	if pa.state.Txn.KV != nil {
-		t.ReadFor(pa.state.Txn.KV)
-	}
 	coll, err := pa.state.PastCatalog(t)
 	if err != nil {
 		t.Rollback(pa.state.Ctx)

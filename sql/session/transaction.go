@@ -166,6 +166,7 @@ func (s *State) EnsureTxnWithoutSnapshot() *txn.Txn {
 	// SET may have changed the timeout since the last statement.
 	s.Txn.Catalog.Locks.Timeout = s.Vars.Timeouts.Lock
 	s.Txn.KV.SetLockTimeout(s.Vars.Timeouts.Lock)
+	s.Txn.KV.SetBufferKeys(s.Vars.WriteBufferKeys)
 	return s.Txn.KV
 }
 

@@ -300,6 +300,8 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.NoUserCode = s == "off" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 256 << 10, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
 		apply: func(v *Values, s string) { v.ScanPageBytes = int64(atoi(s)) }},
+	{Name: "spanlite.write_buffer_keys", Kind: Integer, Context: User, Boot: "16000", Min: 1, Max: 100_000, Category: catPlanner, Desc: "Sets the number of keys that a transaction writes in memory before it sends them to their ranges.",
+		apply: func(v *Values, s string) { v.WriteBufferKeys = int(atoi(s)) }},
 	{Name: "spanlite.traceparent", Kind: String, Context: User, Category: "Statistics / Monitoring", Desc: "Sets the span of a distributed trace to which statements belong, in the format of W3C Trace Context.",
 		parse: parseTraceParent,
 		apply: func(v *Values, s string) { v.TraceParent, _ = kv.ParseTraceParent(s) }},
@@ -413,6 +415,8 @@ type Values struct {
 	ForceParallel   bool
 	// ScanPageBytes is the size of the first page of a scan in bytes.
 	ScanPageBytes int64
+	// WriteBufferKeys is txn.Options.BufferKeys.
+	WriteBufferKeys int
 	// Role is the role set by SET ROLE. The OID 0 means the session user.
 	Role       Role
 	SearchPath []string

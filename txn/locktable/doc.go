@@ -30,6 +30,9 @@
 // A request that meets a durable intent of another transaction adds the intent to the Table (AddDiscovered), so that
 // other requests queue behind it. The participant removes it from the Table when the intent is resolved.
 //
+// A spilled version is a row lock too. It leaves the Table when it is written (Supersede), and returns with its strength and its
+// sequence numbers when a request must wait for it (AddSpilled).
+//
 // # Life of a wait
 //
 // Acquire is called with latches held and never blocks. If it queues the Waiter, the caller releases its latches and

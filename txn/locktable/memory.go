@@ -82,7 +82,7 @@ func (t *Table) Verify(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength, until h
 }
 
 // Whole reports whether a transaction that began at start still has all locks that it has taken here. Locks that it has released,
-// or that an intent has replaced, do not count.
+// or that a spilled version has replaced, do not count.
 func (t *Table) Whole(start hlc.Timestamp) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -205,6 +205,13 @@ func (t *Table) rememberLocked(key keys.Key, h *holder, now hlc.Timestamp) {
 	if h.strength > m.Released[hash] {
 		m.Released[hash] = h.strength
 	}
+}
+
+// Forget says that the memory misses locks that were released up to now.
+func (t *Table) Forget(now hlc.Timestamp) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.mu.memory.Forgotten = max(t.mu.memory.Forgotten, now)
 }
 
 // Memory returns a copy of the memory.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"math"
 	"math/rand/v2"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,7 +43,7 @@ func randomCalls(tab *Table, rng *rand.Rand, now hlc.Timestamp) (out []any) {
 			note(tab.WatchWriters(nil, key, txn, kv.WaitError))
 			note(tab.ConflictingHolder(key, txn.ID, s))
 		case 11:
-			tab.Supersede(txn.ID, slices.Values([]keys.Key{key}))
+			tab.Supersede(txn.ID, version(key, s))
 		case 12:
 			tab.ReleaseKey(txn.ID, key)
 		}

@@ -2,6 +2,7 @@ package locktable
 
 import (
 	"bytes"
+	"cmp"
 	"hash/maphash"
 	"iter"
 	"slices"
@@ -92,7 +93,7 @@ type rowState struct {
 
 // txnState is the state of a transaction in the table. It exists while the transaction has a lock or waits.
 type txnState struct {
-	meta  kv.TxnMeta // Anchor is a copy; IgnoredSeqs and Siblings are nil
+	meta  kv.TxnMeta // Anchor is a copy; IgnoredSeqs, Siblings and Spilled are zero
 	held  []*keyState
 	waits []*Waiter
 	// covered counts the rows that its spanLocks cover. ascending counts the last keys of held that were locked in key order.
@@ -386,11 +387,7 @@ func (t *Table) AddDiscovered(key keys.Key, holder *kv.TxnMeta) {
 	if t.mu.closed != nil || t.fullLocked(holder.ID) {
 		return // requests will meet the intent itself
 	}
-	h := maphash.Bytes(t.seed, key)
-	k := t.findLocked(h, key)
-	if k == nil {
-		k = t.newKeyLocked(h, key)
-	}
+	k := t.keyLocked(key)
 	own := k.holder(holder.ID)
 	if own == nil {
 		own = t.holdLocked(k, t.txnLocked(holder), kv.LockUpdate, 0)
@@ -404,11 +401,7 @@ func (t *Table) AddDiscovered(key keys.Key, holder *kv.TxnMeta) {
 func (t *Table) Keep(key keys.Key, txn *kv.TxnMeta, s kv.LockStrength) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	h := maphash.Bytes(t.seed, key)
-	k := t.findLocked(h, key)
-	if k == nil {
-		k = t.newKeyLocked(h, key)
-	}
+	k := t.keyLocked(key)
 	x := t.txnLocked(txn)
 	if own := k.holder(txn.ID); own == nil || own.strength < s {
 		t.holdLocked(k, x, s, 1)
@@ -453,36 +446,40 @@ func (t *Table) ReleaseKey(id kv.TxnID, key keys.Key) {
 	t.grantLocked(k)
 }
 
-// Supersede says that the transaction has durable intents on ks. The locks on these keys are no longer needed, because a request
-// that meets an intent adds it to the table (AddDiscovered). So Supersede removes the locks if the table is filling up and no
-// request waits for them. A transaction can therefore write any number of rows.
-func (t *Table) Supersede(id kv.TxnID, ks iter.Seq[keys.Key]) {
+// AddSpilled adds the lock for which the spilled versions of txn on key stand, so that requests can wait for it. seqs is as in Lock.
+// AddSpilled ignores other holders and the maximum number of locks.
+func (t *Table) AddSpilled(key keys.Key, txn *kv.TxnMeta, seqs [kv.LockUpdate]uint32) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for key := range ks {
-		if t.mu.locks < min(t.graph.cfg.MaxLocks/superseded, supersededMin) {
-			return
+	for i, seq := range seqs {
+		if seq != 0 && t.mu.closed == nil {
+			h := t.holdLocked(t.keyLocked(key), t.txnLocked(txn), kv.LockStrength(i+1), 0)
+			h.seq[i], h.writeSeq = min(cmp.Or(h.seq[i], seq), seq), min(cmp.Or(h.writeSeq, seq), seq)
 		}
-		if l, i := t.ownSpanLocked(key, id, kv.LockNone); l != nil {
+	}
+}
+
+// Supersede removes the locks of a transaction that spilled versions of the given strengths have replaced. A transaction can therefore
+// write any number of rows. A lock stays if it is stronger than its version, or if a request waits for it.
+func (t *Table) Supersede(id kv.TxnID, versions iter.Seq2[keys.Key, kv.LockStrength]) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.mu.txns[id] == nil {
+		return
+	}
+	for key, strength := range versions {
+		if l, i := t.ownSpanLocked(key, id, kv.LockNone); l != nil && l.strength <= strength {
 			t.uncoverLocked(l, i)
 			t.tidyLocked(l)
 			continue
 		}
 		k := t.findLocked(maphash.Bytes(t.seed, key), key)
-		if k == nil || k.queue != nil || k.holder(id) == nil {
-			continue
+		if k != nil && k.queue == nil && k.holder(id) != nil && k.holder(id).strength <= strength {
+			t.dropLocked(k, id)
+			t.maybeFreeKeyLocked(k)
 		}
-		t.dropLocked(k, id)
-		t.maybeFreeKeyLocked(k)
 	}
 }
-
-// Supersede removes locks only from a table that has at least supersededMin locks, or at least 1/superseded of the maximum number
-// of locks.
-const (
-	superseded    = 8
-	supersededMin = 1 << 12
-)
 
 // ReleaseSpan releases the transaction's locks in span. If fromSeq is positive, it releases only what was taken at this sequence
 // number or later. A key that had a weaker lock before keeps it.
@@ -799,6 +796,15 @@ func (t *Table) findLocked(h uint64, key []byte) *keyState {
 	return k
 }
 
+// keyLocked returns the state of key, which it creates if necessary.
+func (t *Table) keyLocked(key keys.Key) *keyState {
+	h := maphash.Bytes(t.seed, key)
+	if k := t.findLocked(h, key); k != nil {
+		return k
+	}
+	return t.newKeyLocked(h, key)
+}
+
 func (t *Table) newKeyLocked(h uint64, key []byte) *keyState {
 	k := t.mu.freeKeys
 	if k != nil {
@@ -861,7 +867,7 @@ func (t *Table) txnLocked(m *kv.TxnMeta) *txnState {
 	}
 	anchor := append(x.meta.Anchor[:0], m.Anchor...)
 	x.meta, x.guaranteed = *m, t.mu.guaranteed
-	x.meta.Anchor, x.meta.IgnoredSeqs, x.meta.Siblings = anchor, nil, nil
+	x.meta.Anchor, x.meta.IgnoredSeqs, x.meta.Siblings, x.meta.Spilled = anchor, nil, nil, false
 	t.mu.txns[m.ID] = x
 	return x
 }

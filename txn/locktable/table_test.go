@@ -10,6 +10,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"iter"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -638,7 +639,11 @@ func BenchmarkAcquireRelease(b *testing.B) {
 	}
 }
 
-// TestSupersede checks that durable intents make room for other locks, unless a request waits.
+func version(key keys.Key, s kv.LockStrength) iter.Seq2[keys.Key, kv.LockStrength] {
+	return func(yield func(keys.Key, kv.LockStrength) bool) { yield(key, s) }
+}
+
+// TestSupersede checks that spilled versions make room for other locks, unless a request waits.
 func TestSupersede(t *testing.T) {
 	table := New(NewGraph(GraphConfig{MaxLocks: 16}))
 	one, two := testTxn(1), testTxn(2)
@@ -654,7 +659,7 @@ func TestSupersede(t *testing.T) {
 	require.False(t, ok)
 	require.NoError(t, err)
 	for i := range 16 {
-		table.Supersede(one.ID, slices.Values([]keys.Key{{'k', byte(i)}}))
+		table.Supersede(one.ID, version(keys.Key{'k', byte(i)}, kv.LockUpdate))
 	}
 	require.Equal(t, 1, table.Len(), "only the one that is waited for")
 	table.ReleaseTxn(one.ID)

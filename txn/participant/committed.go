@@ -153,12 +153,16 @@ func (p *Participant) committedAt(i *mvcc.Intent, now hlc.Timestamp) *kv.TxnMeta
 	return t
 }
 
-// cursor returns a cursor that reads committed intents as versions.
+// cursor returns a cursor that reads committed intents as versions. It must precede the call of Replica.Uncertain, whose result
+// then covers the commits that the cursor knows.
 func (p *Participant) cursor(req *replica.Request, r storage.Reader) (c *mvcc.Cursor) {
 	if e, ok := r.(*storage.Engine); ok && req.Cache != nil && !req.Passes() { // latches keep commits away
-		c = mvcc.NewCachedCursor(e)
+		c = mvcc.NewCachedCursor(e, req.Spills)
 	} else {
-		c = mvcc.NewCursor(r)
+		c = mvcc.NewCursor(r, req.Spills)
+	}
+	if req.Cache != nil {
+		c.Progress = p.progress.load()
 	}
 	if p.committed.count.Load() > 0 {
 		now := p.r.Clock().Peek() // read the clock once, because a scan can meet many intents

@@ -14,8 +14,8 @@
 //
 // # Reads
 //
-// A plain read sees the snapshot of its ReadTS. It never waits for locks in memory. It waits for durable intents at
-// or below its timestamp.
+// A plain read sees the snapshot of its ReadTS. It never waits for locks in memory. It waits briefly for intents at
+// or below its timestamp, and passes spilled versions after one push (progress.go).
 //
 // A locking read (Op.Lock) first takes the lock, also of an absent key. Then it reads the newest committed version.
 // Op.TS is the timestamp of that version or tombstone. For a locking scan, it is the greatest timestamp in the span.
@@ -37,8 +37,8 @@
 //
 // A joint commit leaves a record, and one receipt in each range instead of intents (receipt.go).
 //
-// A transaction that writes on several stores, or spills, leaves intents (mvcc.Intent) and a record at its anchor
-// (record.go). Only the record decides (I11):
+// A transaction that writes on several stores leaves intents (mvcc.Intent), and a large one spilled versions (spills.go).
+// Both have a record at their anchor (record.go). Only the record decides (I11):
 //
 //	(none) --heartbeat--> PENDING --+--> STAGING --+--> COMMITTED --> (removed)
 //	   |                            |       |      |
@@ -68,23 +68,20 @@
 // range answers with the status of the transaction. It can also change it:
 //
 //   - It aborts a transaction that has been silent for ExpireAfter.
-//   - It moves the commit of a younger or weakly isolated transaction above the timestamp of a reader. For this, it
+//   - It moves the commit of the transaction above the timestamp of a reader (mayMove). For this, it
 //     uses the timestamp cache on a key beside the record.
 //   - It recovers a STAGING record of a silent coordinator. It queries each write in flight, in a way that prevents
 //     a missing write from arriving later. Then it decides the record.
 //
 // Requests with NOWAIT or SKIP LOCKED push much less often (suspects.go).
 //
-// When a reader pushes an intent to a new timestamp, two conditions must hold:
+// A push leaves the writes as they are. The leaseholder only remembers the writer's earliest commit timestamp. Two conditions
+// hold for this timestamp:
 //
-//   - The cluster's time has reached the new timestamp. Otherwise, the uncertainty
-//     interval of a transaction that begins at another node after the commit could end before the commit timestamp,
-//     and the transaction would miss the commit. So no intent is pushed above the present time of the leaseholder
-//     that has met it.
-//   - The reader does not meet the intent again. Values above the reader's observation of this leaseholder's clock
-//     are later than its snapshot (kv.Observations). Usually, an intent that has moved up is an exception
-//     (replica.WrittenBefore). An intent that a reader has pushed is no exception: the clock first reached the new
-//     timestamp, and then the record's range confirmed that the transaction had not committed. So a reader with an
-//     earlier observation took its snapshot before the commit. Op.TS tells the resolution that a reader has pushed
-//     the intent.
+//   - The cluster's time has reached it. Otherwise, the uncertainty interval of a transaction that begins at another node
+//     after the commit could end before the commit timestamp, and the transaction would miss the commit. So no reader pushes
+//     above the present time of its leaseholder.
+//   - A commit at or above it is later than the snapshot of each reader that has observed a lower time of this leaseholder's
+//     clock (kv.Observations). The clock first reached the timestamp, and then the record's range confirmed that the writer had
+//     not committed. So all such readers can pass the writes, not only the one that has pushed.
 package participant

@@ -18,7 +18,7 @@ func (e *evaluation) maybeReleaseEarly() {
 	}
 	p, st, b := e.p, e.st, e.b
 	updates := func(i int) bool {
-		return b.Ops[i].Kind == kv.OpPut && !b.Ops[i].Replaces && st.locks[i].Held && st.newest[i].HasVersions && !st.newest[i].Deleted
+		return b.Ops[i].Kind == kv.OpPut && !b.Ops[i].Replaces() && st.locks[i].Held && st.newest[i].HasVersions && !st.newest[i].Deleted
 	}
 	hot, recent := e.req.Passes(), b.Txn.WriteTS.Add(-2*p.r.ReplicationTime())
 	for i := range st.newest {

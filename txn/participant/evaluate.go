@@ -144,16 +144,27 @@ func mixed(b *kv.Batch) bool {
 	return false
 }
 
-// conflict adds the request to the queue for the first intent in its way.
+// isSpilled reports whether err is a *kv.IntentError for a spilled version.
+func isSpilled(err error) bool {
+	ie, ok := err.(*kv.IntentError)
+	return ok && ie.Intents[0].Holder.Spilled
+}
+
+// conflict makes the request push the writers in its way, or adds it to the queue for the first intent.
 func (e *evaluation) conflict(ie *kv.IntentError) error {
 	st, req := e.st, e.req
 	if req.Cache == nil {
 		return ie
 	}
+	// Most intents are decided in a moment, so waiting is cheaper than a push. That is not so if their writer was pushed before.
+	first := &ie.Intents[0]
+	if _, slow := e.p.progress.load()[first.Holder.ID]; isSpilled(ie) || slow && st.pushTS != 0 && st.waitingSince == 0 {
+		st.undecided = ie.Intents
+		return replica.ErrConflict
+	}
 	for i := range ie.Intents {
 		e.p.locks.AddDiscovered(ie.Intents[i].Key, &ie.Intents[i].Holder)
 	}
-	first := &ie.Intents[0]
 	if st.pushTS != 0 && e.p.committedFor(&mvcc.Intent{Key: first.Key, Txn: first.Holder}) != nil {
 		// The transaction has committed since the read met its intent. Remove such intents from the lock table, and read again.
 		for i := range ie.Intents {
@@ -236,6 +247,8 @@ func (e *evaluation) readOptions(o *mvcc.ReadOptions, ts hlc.Timestamp) {
 	*o = mvcc.ReadOptions{TS: ts, Txn: e.b.Txn, NoIntents: e.req.NoIntents && !e.indexed, Inconsistent: e.b.Inconsistent}
 	if t := e.b.Txn; t != nil && ts != hlc.Max {
 		o.UncertaintyLimit = e.p.r.Uncertain(e.req)
+	} else if t != nil {
+		o.Snapshot = e.horizon()
 	}
 }
 
@@ -243,14 +256,13 @@ func (e *evaluation) readOptions(o *mvcc.ReadOptions, ts hlc.Timestamp) {
 func (p *Participant) pointGet(req *replica.Request, o *kv.Op) error {
 	b := req.Batch
 	st := stateOf(req)
-	opt := &st.get
+	c, opt := p.cursor(req, req.Reader()), &st.get
 	*opt = mvcc.ReadOptions{TS: req.ReadTS, Txn: b.Txn, NoIntents: req.NoIntents, Inconsistent: b.Inconsistent}
 	var id kv.TxnID
 	if t := b.Txn; t != nil {
 		opt.UncertaintyLimit = p.r.Uncertain(req)
 		id = t.ID
 	}
-	c := p.cursor(req, req.Reader())
 	res, err := c.Get(o.Key, opt)
 	if err == nil {
 		setValue(o, res)
@@ -367,6 +379,12 @@ func (e *evaluation) op(i int) error {
 		return e.clear(o)
 	case kv.OpKeepLock:
 		return e.keepLock(o)
+	case kv.OpRollBack:
+		return e.rollBack()
+	case kv.OpQueryWrites:
+		return e.queryWrites(o)
+	case kv.OpTidy:
+		return e.tidy(o)
 	case kv.OpClose:
 		return e.closeSpan(o)
 	}
@@ -396,13 +414,12 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	res, err := e.c.Get(o.Key, &e.st.get)
 	if err != nil {
 		if ie, ok := err.(*kv.IntentError); ok {
-			if locking && e.b.Wait == kv.WaitSkipLocked {
+			if !locking || isSpilled(ie) {
+				e.st.pushTS = e.outOfTheWay()
+			} else if e.b.Wait == kv.WaitSkipLocked {
 				e.p.suspectIntent(ie.Intents[0])
 				e.st.skipped[i] = true
 				return e.get(i, o)
-			}
-			if !locking {
-				e.st.pushTS = e.outOfTheWay()
 			}
 		}
 		return e.withNext(i, err)
@@ -459,7 +476,7 @@ func (e *evaluation) findRowEnd(o *kv.Op) (err error) {
 		return nil
 	}
 	if e.req.NoIntents || !e.c.MetIntents() {
-		if max(e.p.r.Engine().EndBound(o.Key), e.req.Cache.Floor()) <= since {
+		if max(e.p.r.Engine().EndBound(o.Key), e.req.Cache.Floor(), e.req.Spills.LastCommit()) <= since {
 			return nil
 		}
 	}
@@ -504,16 +521,14 @@ func (e *evaluation) horizon() hlc.Timestamp {
 	return e.req.ReadTS
 }
 
-// outOfTheWay returns the timestamp above which the intents that a plain read has met must move. This is the read's horizon, or
-// the present time if that is later and still within the transaction's uncertainty interval. Moving the intents can raise the
-// horizon up to the present time (replica.WrittenBefore). See "Pushing" in the package comment. This node's clock passes the
-// timestamp before any transaction is asked to move.
+// outOfTheWay returns the timestamp above which the writers that a read has met must commit. This is the read's horizon, or
+// the present time if that is later and still within the transaction's uncertainty interval. A commit can raise the
+// horizon up to the present time (replica.WrittenBefore). See "Pushing" in the package comment.
 func (e *evaluation) outOfTheWay() hlc.Timestamp {
 	ts, clock := e.horizon(), e.p.r.Clock()
 	if t := e.b.Txn; t != nil {
 		ts = max(ts, min(t.UncertaintyLimit, clock.Now()))
 	}
-	clock.Update(ts.Next())
 	return ts
 }
 
@@ -596,7 +611,11 @@ func least(op, batch int64) int64 {
 
 func (e *evaluation) plainScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	e.readOptions(&s.ReadOptions, e.req.ReadTS)
-	resume, err := e.scanOrSeek(o, s)
+	var resume keys.Key
+	err := e.pushBeforeScan(o.Span(), &s.ReadOptions)
+	if err == nil {
+		resume, err = e.scanOrSeek(o, s)
+	}
 	if err != nil {
 		e.st.pushTS = e.outOfTheWay()
 		return err
@@ -615,25 +634,31 @@ func cloneKey(k keys.Key) keys.Key {
 	return keys.Clone(k)
 }
 
-// noteScan adds the span that the scan has read to the timestamp cache.
-func (e *evaluation) noteScan(o *kv.Op, ts hlc.Timestamp) {
-	start, end := o.Key, o.EndKey
-	if o.Resume != nil {
-		if o.Reverse {
-			start = o.Resume
-		} else {
-			end = o.Resume
-		}
+// scanned returns the span that a scan has read.
+func scanned(o *kv.Op) keys.Span {
+	switch {
+	case o.Resume == nil:
+		return o.Span()
+	case o.Reverse:
+		return keys.Span{Start: o.Resume, End: o.EndKey}
 	}
-	e.req.Cache.AddSpan(start, end, ts, e.reader())
+	return keys.Span{Start: o.Key, End: o.Resume}
 }
 
-// foreignIntents returns an IntentError if other transactions have intents in the span.
-func (e *evaluation) foreignIntents(start, end keys.Key) error {
+// noteScan adds the span that the scan has read to the timestamp cache.
+func (e *evaluation) noteScan(o *kv.Op, ts hlc.Timestamp) {
+	read := scanned(o)
+	e.req.Cache.AddSpan(read.Start, read.End, ts, e.reader())
+}
+
+// checkDecided returns an IntentError if a span has intents or undecided spilled versions.
+func (e *evaluation) checkDecided(span keys.Span) error {
+	if err := e.c.CheckSpills(span, hlc.Max, nil); err != nil || e.req.NoIntents {
+		return err
+	}
 	var found []kv.Conflict
-	own := e.reader()
-	err := mvcc.ScanIntents(e.c, start, end, func(i *mvcc.Intent) bool {
-		if i.Txn.ID != own && len(i.Writes) > 0 {
+	err := mvcc.ScanIntents(e.c, span.Start, span.End, func(i *mvcc.Intent) bool {
+		if len(i.Writes) > 0 {
 			found = append(found, i.Conflict())
 		}
 		return len(found) < 16
@@ -653,21 +678,6 @@ func (e *evaluation) refresh(o *kv.Op) error {
 	if t.WriteTS <= o.RefreshFrom {
 		return nil
 	}
-	if len(e.st.asked) > 0 {
-		// A transaction in asked will not commit below the timestamp that asked has for it, even if its intents are older. If
-		// this timestamp is above t.WriteTS, the transaction does not conflict with the refresh.
-		committed := e.c.Committed
-		e.c.Committed = func(i *mvcc.Intent) *kv.TxnMeta {
-			if k := e.st.hasAsked(i.Txn.ID); k >= 0 && e.st.asked[k].WriteTS > t.WriteTS {
-				return &e.st.asked[k]
-			}
-			if committed == nil {
-				return nil
-			}
-			return committed(i)
-		}
-		defer func() { e.c.Committed = committed }()
-	}
 	err := mvcc.Refresh(e.c, o.Span(), o.RefreshFrom, t.WriteTS, t.ID, e.req.NoIntents)
 	if err != nil {
 		return e.unlessMoved(err)
@@ -683,8 +693,12 @@ func (e *evaluation) refresh(o *kv.Op) error {
 // writes could not commit at a later timestamp until the prepared one is decided.
 func (e *evaluation) unlessMoved(err error) error {
 	failed, ok := err.(*kv.RefreshFailedError)
-	if !ok || len(failed.Conflict.Holder.Anchor) == 0 || e.b.Wait == kv.WaitError || e.st.hasAsked(failed.Conflict.Holder.ID) >= 0 ||
-		e.p.committedFor(&mvcc.Intent{Key: failed.Conflict.Key, Txn: failed.Conflict.Holder}) != nil {
+	if !ok {
+		return err
+	}
+	// A refresh with WaitError still moves spilled versions, as it moves buffered writes through the timestamp cache.
+	if holder := &failed.Conflict.Holder; len(holder.Anchor) == 0 || e.b.Wait == kv.WaitError && !holder.Spilled ||
+		slices.Contains(e.st.asked, holder.ID) || e.p.committedFor(&mvcc.Intent{Key: failed.Conflict.Key, Txn: *holder}) != nil {
 		return err
 	}
 	e.st.pushTS, e.st.refused = e.b.Txn.WriteTS, failed
@@ -831,7 +845,7 @@ func (e *evaluation) putRows(o *kv.Op) error {
 		o.Result = kv.Crowded
 	}
 	// An earlier attempt may have written and deleted the same keys.
-	newest, err := mvcc.NewestInSpan(e.p.r.Engine(), o.Key, o.EndKey, e.req.Now)
+	newest, err := e.c.NewestInSpan(o.Key, o.EndKey, e.req.Now)
 	if err != nil {
 		return err
 	}
@@ -885,6 +899,11 @@ func (e *evaluation) noteRead(o *kv.Op) error {
 	if e.req.Cache == nil {
 		return errors.New("participant: only the leaseholder notes reads")
 	}
+	if o.Commit {
+		if err := e.passSpillsUpTo(o.Span(), e.req.ReadTS); err != nil {
+			return err
+		}
+	}
 	if o.Commit && !e.req.NoIntents {
 		var undecided []kv.Conflict
 		err := mvcc.ScanIntents(e.c, o.Key, o.EndKey, func(i *mvcc.Intent) bool {
@@ -910,12 +929,10 @@ func (e *evaluation) deleteRange(o *kv.Op) error {
 	if e.b.Txn != nil {
 		return errNoTxn
 	}
-	if !e.req.NoIntents {
-		if err := e.foreignIntents(o.Key, o.EndKey); err != nil {
-			return err
-		}
+	if err := e.checkDecided(o.Span()); err != nil {
+		return err
 	}
-	newest, err := mvcc.NewestInSpan(e.p.r.Engine(), o.Key, o.EndKey, e.req.Now)
+	newest, err := e.c.NewestInSpan(o.Key, o.EndKey, e.req.Now)
 	if err != nil {
 		return err
 	}
@@ -956,10 +973,8 @@ func (e *evaluation) clear(o *kv.Op) error {
 	if e.b.Txn != nil {
 		return errNoTxn
 	}
-	if !e.req.NoIntents {
-		if err := e.foreignIntents(o.Key, o.EndKey); err != nil {
-			return err
-		}
+	if err := e.checkDecided(o.Span()); err != nil {
+		return err
 	}
 	return mvcc.DropSpan(e.p.r.Engine(), e.write(), o.Span(), &e.req.Stats)
 }
@@ -979,7 +994,7 @@ func (e *evaluation) gc(o *kv.Op) error {
 	if err := e.gcRecords(o); err != nil {
 		return err
 	}
-	span, ok, err := mvcc.FindDropped(e.p.r.Engine(), o.Key, o.EndKey, o.GC.Threshold, o.GC.Pins)
+	span, ok, err := mvcc.FindDropped(e.c, o.Key, o.EndKey, o.GC.Threshold, o.GC.Pins)
 	if err != nil || !ok {
 		return err
 	}

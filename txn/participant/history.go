@@ -1,9 +1,7 @@
 package participant
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/mvcc"
@@ -40,29 +38,7 @@ func (e *evaluation) mayCommit(i *mvcc.Intent) bool {
 	if f := e.p.cfg.Unordered; f != nil && f(i.Key) {
 		earliest = min(earliest, i.Txn.StartTS) // the intent may have moved without its transaction
 	}
-	return earliest <= e.req.ReadTS && e.st.hasAsked(i.Txn.ID) < 0
-}
-
-// pushUndecided moves the transactions in the way of a read of the history above it, or resolves their intents.
-//
-// Other readers also move the intents of such a transaction. This request only remembers the transaction, because a change stream
-// would rewrite all intents of a large transaction several times per second.
-func (p *Participant) pushUndecided(ctx context.Context, req *replica.Request, st *request) error {
-	now := p.r.Clock().Now()
-	if st.waitingSince == 0 {
-		st.waitingSince = now
-	}
-	if limit := time.Duration(req.Batch.LockTimeoutMicros) * time.Microsecond; limit > 0 && now.Sub(st.waitingSince) > limit {
-		return &kv.LockNotAvailableError{Conflict: st.undecided[0], TimedOut: true}
-	}
-	resolutions := p.resolutions.Load()
-	moved, err := p.pushAll(ctx, req, st, st.undecided)
-	st.asked, st.undecided = append(st.asked, moved...), nil
-	if err != nil || len(moved) > 0 || p.resolutions.Load() != resolutions {
-		return err
-	}
-	// Most such transactions are in the middle of their commits, so the first pauses are short.
-	return kv.Sleep(ctx, min(max(now.Sub(st.waitingSince), time.Millisecond), p.cfg.PushAfter))
+	return max(earliest, e.c.Progress[i.Txn.ID].TS) <= e.req.ReadTS
 }
 
 // changesScan evaluates an OpScan with kv.ScanChanges.

@@ -13,9 +13,9 @@ import (
 
 var errOnePhaseOps = errors.New("participant: a one-phase commit holds only puts and deletes")
 
-// putIntent evaluates an OpPut or OpDelete of a transaction that the same batch does not commit. The timestamp of the intent is
+// putIntent evaluates an OpPut or OpDelete of a transaction that the same batch does not commit. The intent or spilled version is
 // above all reads that were served and above the newest version. Txn.WriteTS moves to this timestamp too.
-func (e *evaluation) putIntent(i int, o *kv.Op) error {
+func (e *evaluation) putIntent(i int, o *kv.Op) (err error) {
 	t, lock := e.b.Txn, &e.st.locks[i]
 	if !e.alive {
 		if err := e.p.checkAlive(t); err != nil {
@@ -33,12 +33,17 @@ func (e *evaluation) putIntent(i int, o *kv.Op) error {
 	}
 	req := mvcc.IntentRequest{
 		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t, MinTS: e.aboveReads(o.Key, t.WriteTS),
-		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent, Replaces: o.Replaces, DropFrom: o.UnlockFrom,
+		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent, Lineage: o.Lineage,
 	}
 	if !req.Bare {
 		req.Newest, req.Blind = e.blind(o)
 	}
-	ts, err := mvcc.WriteIntent(e.c, e.write(), &req, &e.req.Stats)
+	var ts hlc.Timestamp
+	if t.Spilled {
+		ts, err = e.writeSpilled(o, &req)
+	} else {
+		ts, err = mvcc.WriteIntent(e.c, e.write(), &req, &e.req.Stats)
+	}
 	o.Result &^= kv.Exists
 	if err == mvcc.ErrExists {
 		o.Result, o.TS = o.Result|kv.Exists, ts
@@ -62,7 +67,9 @@ func (e *evaluation) inOrder(key keys.Key, ts hlc.Timestamp, id kv.TxnID) bool {
 		return false
 	}
 	s := e.p.cfg.InOrder(key)
-	e.req.Cache.AddSpan(s.Start, s.End, ts, id)
+	if s.End != nil {
+		e.req.Cache.AddSpan(s.Start, s.End, ts, id)
+	}
 	return s.End != nil
 }
 
@@ -142,8 +149,8 @@ func (e *evaluation) queryIntent(o *kv.Op) error {
 }
 
 // maxResolve is the maximum number of intents that the spans of one batch resolve, because they cannot be read in the meantime.
-// Resume says where to continue. crowdedResolve applies beside small transactions, whose commits wait while a batch is applied.
-const maxResolve, crowdedResolve = 16_000, 2000
+// Resume says where to continue.
+const maxResolve = 2000
 
 // resolveIntent evaluates an OpResolveIntent. The sender guarantees that the status is the one that the record has decided (I11).
 func (e *evaluation) resolveIntent(o *kv.Op) error {
@@ -155,28 +162,24 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 		return errors.New("participant: intents are resolved only by a decision")
 	}
 	o.Resume = nil
-	limit := maxResolve
-	if o.EndKey != nil && e.p.crowd.surrounds(t.StartTS, e.req.Now) {
-		limit = crowdedResolve
-	}
-	if e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= limit {
+	if e.w != nil && mvcc.ResolveFull(e.w) || o.EndKey != nil && e.spanIntents >= maxResolve {
 		o.Resume = o.Key
 		return nil
 	}
-	// The intents of many small transactions are scattered, so their values cost the followers less than the reads of moves.
-	first := e.b.Ops[0].PushTxn
-	r := mvcc.Resolution{Txn: t, Status: o.TxnStatus, Move: !e.indexed && first != nil && first.ID == t.ID}
+	r := mvcc.Resolution{Txn: t, Status: o.TxnStatus}
 	span := o.Span()
 	if o.EndKey == nil {
 		found, err := mvcc.ResolveIntent(e.c, e.write(), o.Key, &r, &e.req.Stats)
 		if err == nil && !found && o.TxnStatus.Final() {
 			err = e.resolveReceipt(o)
+		} else if err == nil && !found && t.Spilled {
+			err = mvcc.Unspill(e.c, e.write(), o.Key, t, &e.req.Stats)
 		}
 		if err != nil {
 			return err
 		}
 	} else {
-		n, resume, err := mvcc.ResolveIntents(e.c, e.write(), o.Key, o.EndKey, &r, limit-e.spanIntents, &e.req.Stats)
+		n, resume, err := mvcc.ResolveIntents(e.c, e.write(), o.Key, o.EndKey, &r, maxResolve-e.spanIntents, &e.req.Stats)
 		if err != nil {
 			return err
 		}
@@ -192,13 +195,14 @@ func (e *evaluation) resolveIntent(o *kv.Op) error {
 		}
 	}
 	// A value that has moved to a later timestamp may have been written before this node's clock reached that timestamp. Up to
-	// o.TS, this is not the case, because a reader has pushed the intent there; see "Pushing" in the package comment.
-	if r.Later && t.WriteTS > o.TS {
+	// the timestamp to which a reader has pushed it, this is not the case; see "Pushing" in the package comment.
+	if r.Later && t.WriteTS > max(o.TS, e.c.Progress[t.ID].TS) {
 		e.p.r.WrittenBefore(t.WriteTS)
 	}
 	if o.TxnStatus.Final() {
 		e.forgetKept(t.ID, span)
+		e.decideSpill(t, o.TxnStatus)
 	}
-	e.st.resolved = append(e.st.resolved, resolved{id: t.ID, txn: t, span: span, status: o.TxnStatus})
+	e.st.resolved = append(e.st.resolved, resolved{txn: t, span: span, status: o.TxnStatus})
 	return e.wrote()
 }

@@ -422,8 +422,8 @@ func FuzzDecodeLocks(f *testing.F) {
 }
 
 // TestLargeTransactionIsCleared checks a large transaction that has committed. A request that meets its intents resolves all of
-// them with a few requests, not a few intents at a time. A plain read need not resolve them if the transaction is known to have
-// committed. A locking read should.
+// them with a few requests, not a few intents at a time. A read does not resolve them if the transaction is known to have
+// committed.
 func TestLargeTransactionIsCleared(t *testing.T) {
 	const rows = 6000
 	single := func(kind kv.OpKind, lock kv.LockStrength) (ops []kv.Op) {
@@ -441,7 +441,7 @@ func TestLargeTransactionIsCleared(t *testing.T) {
 		{"scan", false, []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("b")}}, 0},
 		{"scan, heard", true, []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("b")}}, rows},
 		{"locking scan", false, []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("b"), Lock: kv.LockUpdate, Seq: 1}}, 0},
-		{"locking scan, heard", true, []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("b"), Lock: kv.LockUpdate, Seq: 1}}, 0},
+		{"locking scan, heard", true, []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("b"), Lock: kv.LockUpdate, Seq: 1}}, rows},
 		{"locking gets", false, single(kv.OpGet, kv.LockUpdate), rows - 2000},
 		{"writes", false, single(kv.OpPut, kv.LockNone), rows},
 	} {

@@ -1,6 +1,8 @@
 package participant
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
@@ -8,13 +10,6 @@ import (
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/txn/locktable"
 )
-
-// resolveFirst interrupts the request until the intents of a committed transaction in span are resolved. c describes one of these
-// intents. Locking or overwriting the intents would cost more than resolving them first.
-func (e *evaluation) resolveFirst(c *kv.Conflict, span keys.Span) error {
-	e.st.triedResolve, e.st.toResolve = true, &resolvable{c.Holder, span}
-	return replica.ErrConflict
-}
 
 // skipAhead is the minimum number of rows that a scan with SKIP LOCKED reads at a time.
 const skipAhead = 64
@@ -51,11 +46,11 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 			}
 		}
 		resume, err := e.c.Scan(start, end, s, page)
+		if isSpilled(err) {
+			e.st.pushTS = e.outOfTheWay()
+		}
 		if err != nil {
 			return err
-		}
-		if n, one := e.c.Unresolved(); n >= manyIntents && !e.st.triedResolve {
-			return e.resolveFirst(&one, o.Span())
 		}
 		resume = cloneKey(resume)
 		bare := !e.c.MetIntents()
@@ -76,22 +71,12 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 				}
 				break
 			}
-			var granted bool
-			if bare && !o.NoWrite {
-				granted, err = e.p.locks.AcquireRead(&e.st.waiter, key, e.b.Txn, o.Lock, o.Seq, e.b.Wait, locktable.Read{TS: ts, Bare: true, Until: o.Until})
-			} else {
-				granted, err = e.p.acquire(e.st, e.b, o, key)
-			}
-			if err != nil {
+			if err := e.lockRow(o, key, ts, bare); err != nil {
 				if busy := e.p.suspectHolder(err); busy && skip {
 					pos = next
 					continue
 				}
 				return err
-			}
-			if !granted {
-				e.st.waiting = true
-				return replica.ErrConflict
 			}
 			o.Rows.Append(key, value, ts)
 			taken++
@@ -115,24 +100,17 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	if skip {
 		o.TS = newestTaken
 		if o.Lock == kv.LockKeyShare { // the rows can change, but the snapshot may move to o.TS
-			e.noteScan(o, max(e.req.ReadTS, o.TS))
+			return e.noteLockingScan(o)
 		}
 		return nil
 	}
-	first, last := o.Key, o.EndKey
-	if o.Resume != nil {
-		if o.Reverse {
-			first = o.Resume
-		} else {
-			last = o.Resume
-		}
-	}
-	newest, err := mvcc.NewestInSpan(e.p.r.Engine(), first, last, e.req.ReadTS)
+	read := scanned(o)
+	newest, err := e.c.NewestInSpan(read.Start, read.End, e.req.ReadTS)
 	if err != nil {
 		return err
 	}
 	if !e.req.NoIntents && e.p.committed.count.Load() > 0 {
-		err := mvcc.ScanIntents(e.c, first, last, func(i *mvcc.Intent) bool {
+		err := mvcc.ScanIntents(e.c, read.Start, read.End, func(i *mvcc.Intent) bool {
 			if t, _ := e.p.committed.get(i); t != nil {
 				newest = max(newest, t.WriteTS)
 			}
@@ -143,6 +121,35 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 		}
 	}
 	o.TS = newest
-	e.noteScan(o, max(e.req.ReadTS, newest))
+	return e.noteLockingScan(o)
+}
+
+// lockRow locks a row that the scan o has read at ts. bare is locktable.Read.Bare. It returns replica.ErrConflict if the request must wait.
+func (e *evaluation) lockRow(o *kv.Op, key keys.Key, ts hlc.Timestamp, bare bool) error {
+	granted, err := e.p.passSpilledLock(e.req, e.c, o, key, e.b.Wait)
+	switch {
+	case !granted:
+		return cmp.Or(err, replica.ErrConflict)
+	case bare && !o.NoWrite:
+		granted, err = e.p.locks.AcquireRead(&e.st.waiter, key, e.b.Txn, o.Lock, o.Seq, e.b.Wait, locktable.Read{TS: ts, Bare: true, Until: o.Until})
+	default:
+		granted, err = e.p.acquire(e.st, e.b, o, key)
+	}
+	if granted || err != nil {
+		return err
+	}
+	e.st.waiting = true
+	return replica.ErrConflict
+}
+
+// noteLockingScan records the read of a locking scan up to o.TS, because the coordinator may move its snapshot there.
+func (e *evaluation) noteLockingScan(o *kv.Op) error {
+	if o.TS > e.req.ReadTS && e.b.Txn.Isolation != kv.ReadCommitted {
+		if err := e.passSpillsUpTo(scanned(o), o.TS); err != nil {
+			e.st.pushTS = max(e.st.pushTS, e.p.r.Clock().Now()) // the next attempt may find newer rows
+			return err
+		}
+	}
+	e.noteScan(o, max(e.req.ReadTS, o.TS))
 	return nil
 }

@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -93,8 +94,11 @@ func (e *evaluation) lockStatus(l *kv.LockedKey, seq uint32) (locktable.Status, 
 		s.Held = s.Held && e.p.sameLock(&s, l.Until)
 		return s, nil
 	}
+	// Spilled versions and intents also serve as locks, and cannot be lost.
+	if spilled, err := e.c.SpilledLock(l.Key, kv.TxnID{}); err != nil || spilled.Strength >= l.Strength && spilled.Txn.ID == e.b.Txn.ID {
+		return s, err
+	}
 	if !e.req.NoIntents {
-		// An intent also serves as a lock, and cannot be lost.
 		i, err := mvcc.GetIntent(e.c, l.Key)
 		if err != nil || i != nil && i.Txn.ID == e.b.Txn.ID && i.Txn.Epoch == e.b.Txn.Epoch && len(i.Writes) > 0 {
 			return s, err
@@ -119,6 +123,9 @@ func lockLost(key keys.Key, since hlc.Timestamp) error {
 // unchanged checks whether another transaction has written a locked key since it was read. Only writes that the lock should have
 // prevented count.
 func (e *evaluation) unchanged(l *kv.LockedKey) error {
+	if spilled, err := e.c.SpilledLock(l.Key, e.b.Txn.ID); err != nil || l.Strength.Conflicts(spilled.Strength) {
+		return cmp.Or(err, lockLost(l.Key, 0))
+	}
 	n, err := e.newest(l.Key)
 	if err != nil {
 		return err

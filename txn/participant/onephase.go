@@ -81,7 +81,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 		n := newest[i]
 		e.inOrder(o.Key, commit, t.ID)
 		switch {
-		case o.Replaces:
+		case o.Replaces():
 			mvcc.Replace(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
 		case o.Kind == kv.OpPut:
 			mvcc.Put(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
@@ -141,13 +141,14 @@ func (e *evaluation) blind(o *kv.Op) (n mvcc.Newest, ok bool) {
 	if !o.Blind || o.IfAbsent || e.indexed || t.Isolation == kv.RepeatableRead {
 		return n, false
 	}
-	n = mvcc.Newest{TS: e.p.r.Engine().VersionBound(o.Key), HasVersions: o.Kind == kv.OpDelete}
-	if n.TS >= t.WriteTS {
+	n = mvcc.Newest{TS: max(e.p.r.Engine().VersionBound(o.Key), e.req.Spills.LastCommit()), HasVersions: o.Kind == kv.OpDelete}
+	if movesFreely := t.Spilled && t.Isolation == kv.ReadCommitted; n.TS >= t.WriteTS && !movesFreely {
 		return n, false // the bound probably belongs to another key, and is no reason to move the commit
 	}
 	if invariant.Expensive && !invariant.Mutated(invariant.SkipTimestampCache) && !invariant.Mutated(invariant.ForgetReads) {
 		stored, _ := e.c.Newest(o.Key)
-		invariant.Check(stored.TS < e.aboveReads(o.Key, t.WriteTS), "a blind write at %s is not above the version at %s", t.WriteTS, stored.TS)
+		invariant.Check(stored.TS <= n.TS || stored.TS < e.aboveReads(o.Key, t.WriteTS),
+			"a blind write at %s is not above the version at %s", t.WriteTS, stored.TS)
 	}
 	return n, true
 }

@@ -81,6 +81,8 @@ type Participant struct {
 	finished outcome.Memory
 	// committed has the intents that count as versions.
 	committed committedIntents
+	// progress has what the records of other writers have answered.
+	progress progress
 	// kept has the durable locks of the range.
 	kept keptLocks
 	// suspects has the locks that may belong to dead transactions.
@@ -138,6 +140,7 @@ func (p *Participant) LeaseEnded(err error) {
 	p.dropSearch()
 	p.locks.Clear(err)
 	p.finished.Reset()
+	p.progress.txns.Store(nil)
 	p.committed.drop(everything)
 	p.kept.drop(everything)
 	p.counters.drop(everything)

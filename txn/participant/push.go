@@ -11,22 +11,25 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/txn/locktable"
 )
 
 // push checks the transaction in b, which is in the way of req. If this transaction has ended, push removes its lock or intent,
-// and also its intents on the keys in more. If push moves the transaction's commit above a reader, moved is the earliest commit
-// timestamp. The caller holds no latches.
-func (p *Participant) push(ctx context.Context, req *replica.Request, st *request, b locktable.Blocker, more ...keys.Key) (moved hlc.Timestamp, err error) {
+// and also its intents on the keys in more. passed says that the reader req can now pass the transaction's writes (progress.go). The
+// caller holds no latches.
+//
+// For a reader, b.Intent together with b.Txn.Spilled stands for a spilled version.
+func (p *Participant) push(ctx context.Context, req *replica.Request, st *request, b locktable.Blocker, more ...keys.Key) (passed bool, err error) {
 	// Stop waiting when the lease has ended, because no transaction can commit without a quorum.
 	if err := p.r.CheckLease(ctx); err != nil {
-		return 0, err
+		return false, err
 	}
 	if !b.Intent {
 		switch state := p.coordinator(&b.Txn, b.Key); {
 		case state == CoordinatorAlive:
-			return 0, nil
+			return false, nil
 		case len(b.Txn.Anchor) > 0: // the record decides
 		case state == CoordinatorEnded:
 			p.releaseEnded(b.Txn.ID)
@@ -35,54 +38,71 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 		}
 	}
 	if p.cfg.Sender == nil || len(b.Txn.Anchor) == 0 {
-		return 0, nil
+		return false, nil
 	}
 	o := kv.Op{Kind: kv.OpPushTxn, Key: b.Txn.Anchor, PushTxn: &b.Txn, PushKind: kv.PushTouch}
 	if b.Intent && st.pushTS != 0 {
 		o.PushKind, o.TS = kv.PushTimestamp, st.pushTS
+		p.r.Clock().Update(st.pushTS.Next()) // see "Pushing" in the package comment
 	}
 	batch := kv.Batch{Header: kv.Header{Txn: pusher(req)}, Ops: []kv.Op{o}}
 	if err := p.cfg.Sender.Send(ctx, &batch); err != nil {
-		return 0, ignorable(ctx, err)
+		return false, ignorable(ctx, err)
 	}
 	r := &batch.Ops[0]
 	switch r.TxnStatus {
 	case kv.TxnCommitted, kv.TxnAborted:
-		return 0, p.clear(ctx, b, more, spanAround(req, b.Key), r.TxnStatus, r.Record)
+		if b.Intent && b.Txn.Spilled {
+			outcome := mvcc.Progress{Status: r.TxnStatus}
+			if r.TxnStatus == kv.TxnCommitted {
+				outcome.TS, outcome.IgnoredSeqs = r.Record.Txn.WriteTS, slices.Clone(r.Record.Txn.IgnoredSeqs)
+			}
+			return true, p.learn(ctx, b.Txn.ID, outcome)
+		}
+		return false, p.clear(ctx, b, more, spanAround(req, b.Key), r.TxnStatus, r.Record)
 	case kv.TxnStaging:
 		if !r.Found || r.Record == nil {
-			return 0, nil
+			return false, nil
 		}
 		rec, err := p.recover(ctx, r.Record)
 		if err != nil || rec == nil {
-			return 0, ignorable(ctx, err)
+			return false, ignorable(ctx, err)
 		}
 		if rec.Status.Final() {
-			return 0, p.clear(ctx, b, more, spanAround(req, b.Key), rec.Status, rec)
+			return false, p.clear(ctx, b, more, spanAround(req, b.Key), rec.Status, rec)
 		}
 	case kv.TxnPending, kv.TxnPrepared:
 		if r.Record != nil && b.Intent {
-			to, err := kv.MovePrepared(ctx, p.cfg.Sender, r.Record, st.pushTS)
-			if err != nil {
-				return 0, ignorable(ctx, err)
-			}
-			if f := p.cfg.Unordered; to == 0 && f != nil && f(b.Key) && st.undecided == nil {
-				// Readers of these keys never wait for prepared transactions. So move the intents, although the commit timestamp
-				// of their transaction stays the same.
-				to, more = st.pushTS.Next(), slices.DeleteFunc(more, func(k keys.Key) bool { return !f(k) })
-			}
-			r.PushedTS = to
-		}
-		if st.undecided != nil {
-			return r.PushedTS, nil // see pushUndecided
+			return p.movePrepared(ctx, req, r.Record, append([]keys.Key{b.Key}, more...))
 		}
 		if r.PushedTS != 0 && b.Intent {
-			t := b.Txn
-			t.WriteTS = r.PushedTS
-			return r.PushedTS, ignorable(ctx, p.resolve(ctx, &t, kv.TxnPending, st.pushTS.Next(), append(more, b.Key)))
+			return true, p.learn(ctx, b.Txn.ID, mvcc.Progress{TS: st.pushTS.Next()})
 		}
 	}
-	return 0, nil
+	return false, nil
+}
+
+// movePrepared continues the push of a prepared SERIALIZABLE transaction, whose writes of the keys in met are in the way of req.
+func (p *Participant) movePrepared(ctx context.Context, req *replica.Request, rec *kv.TxnRecord, met []keys.Key) (passed bool, err error) {
+	above, first := stateOf(req).pushTS, &req.Batch.Ops[0]
+	if first.Kind == kv.OpRefresh && req.Batch.Wait == kv.WaitError {
+		return false, nil // req may itself come from kv.MovePrepared
+	}
+	switch to, err := kv.MovePrepared(ctx, p.cfg.Sender, rec, above); {
+	case err != nil:
+		return false, ignorable(ctx, err)
+	case to != 0:
+		return true, p.learn(ctx, rec.Txn.ID, mvcc.Progress{TS: above.Next()})
+	}
+	unordered := p.cfg.Unordered
+	if unordered == nil || !unordered(met[0]) || first.Mode == kv.ScanHistory || first.Kind == kv.OpNoteRead {
+		return false, nil
+	}
+	// Readers of these keys never wait for prepared transactions. So move the writes, although the commit timestamp of their
+	// transaction stays the same.
+	t := rec.Txn
+	t.WriteTS, met = above.Next(), slices.DeleteFunc(met, func(k keys.Key) bool { return !unordered(k) })
+	return false, ignorable(ctx, p.resolve(ctx, &t, kv.TxnPending, t.WriteTS, met))
 }
 
 // pushersMax is the maximum number of pushes that one request sends at the same time.
@@ -90,8 +110,11 @@ const pushersMax = 32
 
 // pushAll pushes the transactions of all intents that a scan has met, with one push for each transaction. A coordinator that has
 // died, or has just committed many writes, can leave thousands of intents. Handling them one after the other would take minutes.
-// moved has the transactions that now commit above the reader.
-func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *request, met []kv.Conflict) (moved []kv.TxnMeta, err error) {
+// passed is true if it is true for any of the pushes.
+func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *request, met []kv.Conflict) (passed bool, err error) {
+	if len(met) == 1 {
+		return p.push(ctx, req, st, locktable.Blocker{Key: met[0].Key, Txn: met[0].Holder, Intent: true})
+	}
 	more := make(map[kv.TxnID][]keys.Key)
 	var first []kv.Conflict
 	for i := range met {
@@ -105,23 +128,17 @@ func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *req
 	}
 	var wg sync.WaitGroup
 	slots := make(chan struct{}, pushersMax)
-	errs, earliest := make([]error, len(first)), make([]hlc.Timestamp, len(first))
+	errs, passes := make([]error, len(first)), make([]bool, len(first))
 	for i := range first {
 		slots <- struct{}{}
 		wg.Go(func() {
 			c := &first[i]
-			earliest[i], errs[i] = p.push(ctx, req, st, locktable.Blocker{Key: c.Key, Txn: c.Holder, Intent: true}, more[c.Holder.ID]...)
+			passes[i], errs[i] = p.push(ctx, req, st, locktable.Blocker{Key: c.Key, Txn: c.Holder, Intent: true}, more[c.Holder.ID]...)
 			<-slots
 		})
 	}
 	wg.Wait()
-	for i, ts := range earliest {
-		if t := first[i].Holder; ts != 0 {
-			t.WriteTS = ts
-			moved = append(moved, t)
-		}
-	}
-	return moved, errors.Join(errs...)
+	return slices.Contains(passes, true), errors.Join(errs...)
 }
 
 // coordinator returns the state of a transaction's coordinator; see Config.Coordinator.
@@ -157,7 +174,7 @@ func ignorable(ctx context.Context, err error) error {
 // clear removes the lock or intent b, whose transaction has ended. It also removes the intents of this transaction on the keys in
 // more. All these keys are in span.
 func (p *Participant) clear(ctx context.Context, b locktable.Blocker, more []keys.Key, span keys.Span, status kv.TxnStatus, rec *kv.TxnRecord) error {
-	if !b.Intent && !p.kept.has(b.Txn.ID, b.Key) {
+	if !b.Intent && !p.kept.has(b.Txn.ID, b.Key) && !p.r.Spills().IsPending(b.Txn.ID) {
 		if rec != nil && status == kv.TxnCommitted {
 			p.r.Clock().Update(rec.Txn.WriteTS)
 		}
@@ -177,28 +194,6 @@ func (p *Participant) clear(ctx context.Context, b locktable.Blocker, more []key
 // manyIntents is the number of intents of one transaction after which a scan resolves all of them in its span. There are probably
 // many more, and each new attempt of the scan would find only the next few.
 const manyIntents = 200
-
-// resolvable describes the intents in span of a transaction that is known to have committed.
-type resolvable struct {
-	txn  kv.TxnMeta
-	span keys.Span
-}
-
-// resolveCommitted resolves the intents of s if the transaction record already says COMMITTED.
-func (p *Participant) resolveCommitted(ctx context.Context, s *resolvable) error {
-	if p.cfg.Sender == nil || len(s.txn.Anchor) == 0 {
-		return nil
-	}
-	batch := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPushTxn, Key: s.txn.Anchor, PushTxn: &s.txn, PushKind: kv.PushTouch}}}
-	if err := p.cfg.Sender.Send(ctx, &batch); err != nil {
-		return ignorable(ctx, err)
-	}
-	r := &batch.Ops[0]
-	if r.TxnStatus != kv.TxnCommitted || r.Record == nil {
-		return nil
-	}
-	return ignorable(ctx, p.resolveSpan(ctx, &r.Record.Txn, r.TxnStatus, s.span))
-}
 
 // resolveSpan resolves the intents of a transaction in a span of this range.
 func (p *Participant) resolveSpan(ctx context.Context, t *kv.TxnMeta, status kv.TxnStatus, span keys.Span) error {
@@ -271,14 +266,9 @@ func (p *Participant) recover(ctx context.Context, rec *kv.TxnRecord) (*kv.TxnRe
 func (p *Participant) moveRefused(ctx context.Context, req *replica.Request, st *request) error {
 	failed := st.refused
 	st.refused = nil
-	t := failed.Conflict.Holder
-	moved, err := p.push(ctx, req, st, locktable.Blocker{Key: failed.Conflict.Key, Txn: t, Intent: true})
-	if err != nil {
-		return err
-	}
-	t.WriteTS = max(t.WriteTS, moved)
-	st.asked = append(st.asked, t)
-	return nil
+	st.asked = append(st.asked, failed.Conflict.Holder.ID)
+	_, err := p.pushAll(ctx, req, st, []kv.Conflict{failed.Conflict})
+	return err
 }
 
 // waitUnlisted waits for an intent that is not in the lock table. With NOWAIT, it only finds out whether the holder has ended.
@@ -288,7 +278,7 @@ func (p *Participant) waitUnlisted(ctx context.Context, req *replica.Request, st
 	b := locktable.Blocker{Key: c.Key, Txn: c.Holder, Intent: true}
 	if req.Batch.Wait == kv.WaitError {
 		before := p.resolutions.Load()
-		if _, err := p.push(ctx, req, st, b); err != nil {
+		if passed, err := p.push(ctx, req, st, b); passed || err != nil {
 			return err
 		}
 		if p.resolutions.Load() == before {

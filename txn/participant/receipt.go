@@ -50,7 +50,7 @@ func (e *evaluation) resolveReceipt(o *kv.Op) error {
 	if err := receipt.Decode(v); err != nil {
 		return &storage.CorruptionError{Path: "state engine", Cause: err}
 	}
-	c := mvcc.NewCursor(e.p.r.Engine())
+	c := mvcc.NewCursor(e.p.r.Engine(), e.req.Spills)
 	for _, s := range receipt.Intents {
 		if err == nil && e.p.r.ContainsKey(s.Start) { // only the recovery of a lost quorum can abort a receipt after a split
 			err = mvcc.Undo(c, e.write(), s.Start, receipt.Txn.WriteTS, &e.req.Stats)

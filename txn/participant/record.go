@@ -69,6 +69,13 @@ func (e *evaluation) askedKey(id kv.TxnID) keys.Key {
 	return e.st.key2
 }
 
+// committingKey returns a key for the timestamp cache. The entry with this key has the time at which the commit of a transaction was
+// last sent back to verify its reads.
+func (e *evaluation) committingKey(id kv.TxnID) keys.Key {
+	e.st.key2 = append(replica.RecordLatchKey(e.st.key2[:0], id), 'c')
+	return e.st.key2
+}
+
 // endTxn evaluates an OpEndTxn that is not a one-phase commit.
 //
 // A commit with InFlight writes sets the record to STAGING, and one without sets it to COMMITTED. If Intents is empty, all
@@ -134,6 +141,7 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 		}
 		if t.WriteTS > t.ReadTS && t.Isolation == kv.Serializable {
 			if err := e.verifyReads(end, t.WriteTS); err != nil {
+				e.req.Cache.AddRecord(e.committingKey(t.ID), e.req.Now)
 				return err
 			}
 		}
@@ -212,8 +220,11 @@ func (e *evaluation) heartbeat(o *kv.Op) error {
 		return nil
 	}
 	rec.LastHeartbeat = max(rec.LastHeartbeat, e.req.Now)
+	if rec.Status == kv.TxnStaging && rec.Txn.Epoch < t.Epoch { // that commit has failed, and must not keep readers waiting
+		rec.Status, rec.InFlight = kv.TxnPending, nil
+	}
 	if rec.Status == kv.TxnPending {
-		rec.Txn.Epoch = max(rec.Txn.Epoch, t.Epoch)
+		rec.Txn.Epoch, rec.Txn.Spilled = max(rec.Txn.Epoch, t.Epoch), t.Spilled
 	}
 	e.writeRecord(o.Key, rec)
 	return nil
@@ -327,11 +338,15 @@ func (e *evaluation) pushAbove(o *kv.Op, id kv.TxnID) {
 	o.PushedTS = to.Next()
 }
 
-// mayMove reports whether the pusher may move the commit of t. This is always permitted at weaker isolation levels. At
-// SERIALIZABLE, t must be the younger transaction, so that old readers and old writers both make progress.
+// mayMove reports whether the pusher may move the commit of t. A SERIALIZABLE transaction must verify its reads after each move, so
+// a stream of readers could keep it from ever committing. While it commits, only older transactions may therefore move it. A
+// transaction with intents is always committing.
 func (e *evaluation) mayMove(t *kv.TxnMeta) bool {
-	pusher := e.b.Txn
-	return t.Isolation != kv.Serializable || pusher == nil || pusher.StartTS < t.StartTS
+	if pusher := e.b.Txn; t.Isolation != kv.Serializable || pusher == nil || pusher.StartTS < t.StartTS {
+		return true
+	}
+	key := e.committingKey(t.ID)
+	return t.Spilled && (!e.req.Cache.HasRecord(key) || e.p.isOld(e.req.Cache.GetRecord(key)))
 }
 
 // queryTxn evaluates an OpQueryTxn.

@@ -3,6 +3,7 @@ package participant
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -26,19 +27,16 @@ type request struct {
 	// met has all intents that a scan has met, if there were several. While the request waits for the first one, it pushes all of
 	// them.
 	met []kv.Conflict
-	// toResolve describes intents that should be resolved before the request continues. triedResolve is true if this was tried.
-	toResolve    *resolvable
-	triedResolve bool
 	// search is a search for lost locks that must end first.
 	search *lockSearch
 	// suspects are the transactions that the request must push first. tookSuspects ensures that it does so only once.
 	suspects     *suspects
 	tookSuspects bool
 	// refused is the error of a refresh that fails unless another transaction commits later. asked has the transactions that were
-	// asked to do so, with their earliest commit timestamps.
+	// asked to do so.
 	refused *kv.RefreshFailedError
-	asked   []kv.TxnMeta
-	// undecided has the intents that a read of the history has met. waitingSince is the time at which it met the first.
+	asked   []kv.TxnID
+	// undecided has the writes whose transactions the request must push at once. waitingSince is the time of the first such push.
 	undecided    []kv.Conflict
 	waitingSince hlc.Timestamp
 	// pushTS is the timestamp above which an intent no longer matters to a plain read or a refresh.
@@ -82,20 +80,16 @@ type base struct{ buf, count int }
 
 // resolved is a resolution of intents that is being replicated.
 type resolved struct {
-	id     kv.TxnID
 	txn    *kv.TxnMeta // refers to the memory of the request
 	span   keys.Span
 	status kv.TxnStatus
+	// spilled says that the resolution has decided spilled versions instead.
+	spilled bool
 }
 
 type removed struct {
 	id kv.TxnID
 	ts hlc.Timestamp
-}
-
-// hasAsked returns the index of a transaction in asked, or -1.
-func (st *request) hasAsked(id kv.TxnID) int {
-	return slices.IndexFunc(st.asked, func(t kv.TxnMeta) bool { return t.ID == id })
 }
 
 func stateOf(req *replica.Request) *request {
@@ -127,7 +121,7 @@ func (st *request) begin(b *kv.Batch) {
 
 func (st *request) reset() {
 	st.waiting, st.intent, st.refused, st.search, st.pushTS = false, nil, nil, nil, 0
-	st.toResolve, st.triedResolve, st.suspects, st.tookSuspects = nil, false, nil, false
+	st.suspects, st.tookSuspects = nil, false
 	st.hasSelf, st.widened, st.started, st.watched = false, false, false, 0
 	st.ended, st.forgotten, st.asked = false, false, nil
 	clear(st.resolved)
@@ -200,6 +194,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	}
 	st := stateOf(req)
 	st.begin(b)
+	st.pushTS = 0
 	if s := p.search.Load(); s != nil && locksRows(b) {
 		st.search = s
 		return false, nil
@@ -209,52 +204,61 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	}
 	st.locks = slices.Grow(st.locks[:0], len(b.Ops))[:len(b.Ops)]
 	clear(st.locks)
+	var c *mvcc.Cursor // for passSpilledLock
+	if len(req.Spills.Pending()) > 0 {
+		c = p.cursor(req, p.r.Engine())
+		defer c.Close()
+	}
 	until := hlc.Timestamp(0)
 	for i := range b.Ops {
-		o := &b.Ops[i]
-		switch {
-		case o.Kind == kv.OpGet:
-			if o.Lock == kv.LockNone || b.Txn == nil || st.skipped[i] {
-				continue
-			}
-			if err := p.checkAlive(b.Txn); err != nil {
-				return false, err
-			}
-			if o.IfAbsent {
-				continue // lockIfAbsent must read the key first
-			}
-			if until == 0 {
+		ok, err := true, error(nil)
+		switch o := &b.Ops[i]; {
+		case o.Kind == kv.OpGet && o.Lock != kv.LockNone && b.Txn != nil && !st.skipped[i]:
+			if until == 0 && !o.IfAbsent {
 				until = p.guarantee(b.Txn.ID, req.Lease.Until)
 			}
-			ok, err := p.acquire(st, b, o, o.Key)
-			if err != nil {
-				if busy := p.suspectHolder(err); busy && b.Wait == kv.WaitSkipLocked {
-					st.skipped[i] = true
-					continue
-				}
-				return false, err
+			if ok, err = p.sequenceLock(req, c, o, until); p.suspectHolder(err) && b.Wait == kv.WaitSkipLocked {
+				ok, st.skipped[i] = true, true
 			}
-			if !ok {
-				st.waiting = true
-				return false, nil
-			}
-			o.Until = until
 		case o.Kind.RowUse() == kv.WritesRow:
-			s := p.locks.Check(o.Key, b.Txn, o.Lock)
-			if !s.Free {
-				ok, err := p.locks.Acquire(&st.waiter, o.Key, st.identity(req), writeStrength(o), o.Seq, writeWait(b))
-				if err != nil {
-					return false, err
-				}
-				if !ok {
-					st.waiting = true
-					return false, nil
-				}
-			}
-			st.locks[i] = s
+			ok, err = p.sequenceWrite(req, c, i)
+		}
+		if !ok {
+			return false, err
 		}
 	}
 	return true, nil
+}
+
+// sequenceLock is Sequence for a locking OpGet, whose lock is guaranteed until the given time.
+func (p *Participant) sequenceLock(req *replica.Request, c *mvcc.Cursor, o *kv.Op, until hlc.Timestamp) (ok bool, err error) {
+	b, st := req.Batch, stateOf(req)
+	if err := p.checkAlive(b.Txn); err != nil {
+		return false, err
+	}
+	if ok, err = p.passSpilledLock(req, c, o, o.Key, b.Wait); !ok || o.IfAbsent { // lockIfAbsent must read the key first
+		return ok, err
+	}
+	if ok, err = p.acquire(st, b, o, o.Key); ok {
+		o.Until = until
+	}
+	st.waiting = !ok && err == nil
+	return ok, err
+}
+
+// sequenceWrite is Sequence for the write with the index i.
+func (p *Participant) sequenceWrite(req *replica.Request, c *mvcc.Cursor, i int) (ok bool, err error) {
+	b, st, o := req.Batch, stateOf(req), &req.Batch.Ops[i]
+	st.locks[i] = p.locks.Check(o.Key, b.Txn, o.Lock)
+	if s := &st.locks[i]; s.Held && s.ReadKnown {
+		return true, nil // the locking read has passed the spilled versions
+	}
+	if ok, err = p.passSpilledLock(req, c, o, o.Key, writeWait(b)); !ok || st.locks[i].Free {
+		return ok, err
+	}
+	ok, err = p.locks.Acquire(&st.waiter, o.Key, st.identity(req), writeStrength(o), o.Seq, writeWait(b))
+	st.waiting = !ok && err == nil
+	return ok, err
 }
 
 // acquire requests the lock of the read o on key.
@@ -298,27 +302,9 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 		return p.pushSuspects(ctx, req, st)
 	case st.waiting:
 		st.waiting = false
-		return st.waiter.Wait(ctx, locktable.WaitOptions{
-			LockTimeout: time.Duration(req.Batch.LockTimeoutMicros) * time.Microsecond,
-			Push: func(ctx context.Context, b locktable.Blocker) error {
-				if len(met) > 1 {
-					all := met
-					met = nil
-					_, err := p.pushAll(ctx, req, st, all)
-					return err
-				}
-				_, err := p.push(ctx, req, st, b)
-				return err
-			},
-			PushAfter: p.cfg.PushAfter,
-			PushMax:   p.cfg.PushMax,
-		})
+		return p.waitInQueue(ctx, req, st, met)
 	case st.undecided != nil:
 		return p.pushUndecided(ctx, req, st)
-	case st.toResolve != nil:
-		s := st.toResolve
-		st.toResolve = nil
-		return p.resolveCommitted(ctx, s)
 	case st.refused != nil:
 		return p.moveRefused(ctx, req, st)
 	case st.intent != nil:
@@ -329,6 +315,34 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 		return p.awaitReceipts(ctx, req, st)
 	}
 	return ctx.Err()
+}
+
+// errPassed ends the wait of a read whose push has succeeded.
+var errPassed = errors.New("participant: the read can pass the intent")
+
+// waitInQueue waits in the lock table, and pushes the holder from time to time. met is as in request.
+func (p *Participant) waitInQueue(ctx context.Context, req *replica.Request, st *request, met []kv.Conflict) error {
+	err := st.waiter.Wait(ctx, locktable.WaitOptions{
+		LockTimeout: time.Duration(req.Batch.LockTimeoutMicros) * time.Microsecond,
+		Push: func(ctx context.Context, b locktable.Blocker) (err error) {
+			var passed bool
+			if len(met) > 1 {
+				passed, err = p.pushAll(ctx, req, st, met)
+			} else {
+				passed, err = p.push(ctx, req, st, b)
+			}
+			if met = nil; passed && err == nil {
+				return errPassed
+			}
+			return err
+		},
+		PushAfter: p.cfg.PushAfter,
+		PushMax:   p.cfg.PushMax,
+	})
+	if err == errPassed {
+		return nil
+	}
+	return err
 }
 
 // Finish implements replica.Sequencer.
@@ -364,7 +378,7 @@ func (p *Participant) Finish(req *replica.Request, err error) {
 			p.applied(&st.resolved[i])
 		}
 		p.reportCrowd(req.Batch)
-		p.supersede(&req.Batch.Header, req.Batch.Ops)
+		p.releaseSpilled(req.Batch)
 		for _, r := range st.removed {
 			p.finish(r.id, r.ts)
 		}
@@ -372,47 +386,22 @@ func (p *Participant) Finish(req *replica.Request, err error) {
 	st.reset()
 }
 
-// supersede tells the lock table that keys have intents now, so that it can remove their locks. It does nothing for a batch that
-// ends the transaction, because the locks are released soon anyway.
-func (p *Participant) supersede(h *kv.Header, ops []kv.Op) {
-	if h.Txn == nil || len(ops) == 0 || ops[len(ops)-1].Kind == kv.OpEndTxn {
-		return
-	}
-	some := false
-	for i := range ops {
-		some = some || hasIntent(&ops[i])
-	}
-	if !some {
-		return
-	}
-	p.locks.Supersede(h.Txn.ID, func(yield func(keys.Key) bool) {
-		for i := range ops {
-			if hasIntent(&ops[i]) && !yield(ops[i].Key) {
-				return
-			}
-		}
-	})
-}
-
-// hasIntent reports whether o has written an intent on a locked key. o has been applied.
-func hasIntent(o *kv.Op) bool {
-	return o.Lock != kv.LockNone && o.Result&kv.Exists == 0 && (o.Kind == kv.OpPut || o.Kind == kv.OpDelete)
-}
-
 // applied wakes the requests that wait for intents which were resolved.
 func (p *Participant) applied(r *resolved) {
+	id := r.txn.ID
 	p.resolutions.Add(1)
 	if r.status == kv.TxnAborted {
-		p.finish(r.id, 0)
+		p.finish(id, 0)
 	}
-	if r.status == kv.TxnCommitted && r.span.End != nil {
+	if r.status == kv.TxnCommitted && r.span.End != nil && !r.txn.Spilled && !r.spilled {
 		p.markLargeCommitted(r.txn) // the transaction has more intents
 	}
-	p.committed.resolved(r.id, r.span, p.r.Clock().Peek().Add(-p.cfg.ExpireAfter))
-	if r.status.Final() {
-		p.kept.remove(r.id, r.span)
+	p.committed.resolved(id, r.span, p.r.Clock().Peek().Add(-p.cfg.ExpireAfter))
+	if r.status.Final() && !r.spilled {
+		p.progress.forget(id)
+		p.kept.remove(id, r.span)
 		if r.span.IsPoint() {
-			p.r.Doubts().Remove(r.id, r.span.Start)
+			p.r.Doubts().Remove(id, r.span.Start)
 		}
 	}
 	switch {
@@ -420,8 +409,8 @@ func (p *Participant) applied(r *resolved) {
 		p.heldUntilCommit(r.txn, r.span)
 		p.locks.ReleaseResolved(r.txn, r.span, p.r.Clock().Peek())
 	case r.span.End == nil:
-		p.locks.ReleaseKey(r.id, r.span.Start)
+		p.locks.ReleaseKey(id, r.span.Start)
 	default:
-		p.locks.ReleaseSpan(r.id, r.span, 0)
+		p.locks.ReleaseSpan(id, r.span, 0)
 	}
 }

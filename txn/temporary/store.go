@@ -104,6 +104,9 @@ func (s *Store) has(key keys.Key) bool {
 // Committed returns the committed tree. The caller may change it only between transactions.
 func (s *Store) Committed() *Tree { return &s.committed }
 
+// NewTree returns an empty tree that shares the Store's memory and file. The caller must release it.
+func (s *Store) NewTree() *Tree { return &Tree{pages: &s.pages} }
+
 // ErrBusy means that a second transaction of the session has tried to write.
 var ErrBusy = errors.New("another transaction of the session has changed temporary objects")
 

@@ -39,7 +39,8 @@
 // cursor, in a view, a function or a subquery, with parameters instead of literals, and so on. The text of the query determines
 // the way. TestVariedFiles runs each query in all ways. The directive @direct exempts a query.
 //
-// Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers.
+// Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers. It runs once more
+// with a small spanlite.write_buffer_keys, so the answers must not depend on the size of a transaction either.
 //
 // The flag -database has options for CREATE DATABASE, such as "template template0 locale_provider icu icu_locale 'en'".
 //

@@ -24,9 +24,13 @@ type variant struct {
 	general bool
 	// remote passes all statements to agents, as if their tables were on another node.
 	remote bool
+	// spills makes each transaction spill after a few keys.
+	spills bool
 }
 
-var variants = []variant{{how: simple}, {how: extended}, {how: simple, general: true}, {how: extended, remote: true}}
+var variants = []variant{
+	{how: simple}, {how: extended}, {how: simple, general: true}, {how: extended, remote: true}, {how: simple, spills: true},
+}
 
 func (v variant) String() string {
 	if v.general {
@@ -34,6 +38,9 @@ func (v variant) String() string {
 	}
 	if v.remote {
 		return "remote"
+	}
+	if v.spills {
+		return "spills"
 	}
 	return string(v.how)
 }
@@ -184,6 +191,9 @@ func newIsolatedPair(t *testing.T, postgres *client, v variant) *pair {
 		if v.remote {
 			cfg.RuntimeParams["spanlite.remote_execution"] = "always"
 		}
+		if v.spills {
+			cfg.RuntimeParams["spanlite.write_buffer_keys"] = "3"
+		}
 		return cfg
 	}
 	return &pair{postgres: postgres, spanlite: newDatabase(t, config, recordedDatabase), general: v.general}
@@ -194,7 +204,7 @@ func runVariants(t *testing.T, server func(string) *pgconn.Config, path string, 
 	postgres := emptyPostgres(t, server)
 	var runs []*fileRun
 	for _, v := range variants {
-		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how, remote: v.remote})
+		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how, remote: v.remote, spills: v.spills})
 	}
 	return runTogether(t, path, runs...)
 }
@@ -207,8 +217,8 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 // fileRun is the comparison of one Spanlite with PostgreSQL on a file.
 type fileRun struct {
 	*pair
-	how    protocol
-	remote bool
+	how            protocol
+	remote, spills bool
 	// reported counts the differences of each template.
 	reported map[int]int
 	// expected has, for each template with @differs, the complaint if none of its statements differs.
@@ -260,7 +270,7 @@ func (r *fileRun) difference(ctx context.Context, s statement, want answer) stri
 	}
 	d := compare(s.sql, want, r.spanlite.run(bounded, s.sql, r.how))
 	switch {
-	case d != "" || r.remote:
+	case d != "" || r.remote || r.spills:
 	case r.how == extended && repeatable.MatchString(s.sql):
 		if d = r.differ(ctx, s.sql, binary); d != "" {
 			d = "binary " + d
@@ -276,7 +286,9 @@ const reportsPerTemplate = 3
 
 // note judges the difference d of a statement, which is empty if the answers agree.
 func (r *fileRun) note(t *testing.T, path string, s statement, d string) {
-	where := func() string { return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general, r.remote}) }
+	where := func() string {
+		return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general, r.remote, r.spills})
+	}
 	switch {
 	case s.differs != "" && d != "":
 		r.expected[s.template] = ""

@@ -109,6 +109,7 @@ func (c *planChecker) variant() planVariant {
 	}
 	set(40, "spanlite.disabled_rules = '"+rules.String()+"'")
 	set(5, "spanlite.fast_paths = off")
+	set(20, "spanlite.write_buffer_keys = 5")
 	set(50, "spanlite.remote_execution = always") // the seed also decides where each table seems to be
 	set(10, "spanlite.push_down = off")
 	set(10, "spanlite.scan_page_size = 300")

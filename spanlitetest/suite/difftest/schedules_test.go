@@ -31,6 +31,20 @@ func TestSchedules(t *testing.T) {
 	soak.Rounds(t, 10, func(t *testing.T, seed uint64) { searchSchedules(t, c, seed) })
 }
 
+// TestSchedulesWithSpills makes the sessions spill after one, two or three keys.
+func TestSchedulesWithSpills(t *testing.T) {
+	var nodes []func(string) *pgconn.Config
+	for _, keys := range []string{"1", "2", "3"} {
+		nodes = append(nodes, func(database string) *pgconn.Config {
+			cfg := shared.spanlite(database).Copy()
+			cfg.RuntimeParams["spanlite.write_buffer_keys"] = keys
+			return cfg
+		})
+	}
+	c := newScheduleChecker(t, nodes...)
+	soak.Rounds(t, 10, func(t *testing.T, seed uint64) { searchSchedules(t, c, seed) })
+}
+
 // TestSchedulesOnCluster connects the sessions to different nodes.
 func TestSchedulesOnCluster(t *testing.T) {
 	needOracle(t)

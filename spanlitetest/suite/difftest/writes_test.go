@@ -32,6 +32,9 @@ func TestWrites(t *testing.T) {
 		postgres := &writeServer{t: t, client: p.postgres, slot: name, empty: "truncate t, child", flush: "select pg_stat_force_next_flush()"}
 		postgres.rowByRow = " where random() < 2"
 		spanlite := &writeServer{t: t, client: p.spanlite, slot: name, empty: "delete from child; delete from t"}
+		if seed%2 == 1 {
+			require.NoError(t, p.spanlite.run(t.Context(), fmt.Sprint("set spanlite.write_buffer_keys = ", 1+seed/2%4), simple).err)
+		}
 		schemas := writeSchemas
 		if soak.Long() {
 			schemas *= 2

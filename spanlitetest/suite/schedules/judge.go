@@ -187,7 +187,14 @@ func compare(want, got outcome) string {
 // trigger, and updates of keys.
 var locksEarly = regexp.MustCompile(` before | set (id|k) = `)
 
-// endsAsDocumented reports whether the subject has only waited more than PostgreSQL, in one of the ways that docs/compatibility.md
+// rollsBackSubtransaction reports whether a step is a ROLLBACK TO that may undo a finished block with an exception handler. In PostgreSQL, a
+// session that waits for the row of such a block waits for its whole transaction (XactLockTableWait).
+func rollsBackSubtransaction(sched schedule, step int) bool {
+	return step < len(sched.steps) && strings.HasPrefix(sched.steps[step].sql.String(), "rollback to") &&
+		strings.Contains(fmt.Sprint(sched.schema, sched.steps[:step]), "exception when")
+}
+
+// endsAsDocumented reports whether the subject has only waited differently from PostgreSQL, in one of the ways that docs/compatibility.md
 // describes. A run ends at its first difference, so this is in the last frame.
 func endsAsDocumented(sched schedule, want, got outcome) bool {
 	last := len(got.frames) - 1
@@ -205,6 +212,8 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 			return true // a new key waits for a statement that has locked its row, but has not changed it
 		case (s.waits() || deadlock) && expected.code == uniqueViolation:
 			return true // the keys of a row are checked together
+		case expected.waits() && !s.waits() && rollsBackSubtransaction(sched, g.step):
+			return true // PostgreSQL keeps waiting for a row that is free
 		case s.code == deadlockDetected && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps)):
 			return true
 		}

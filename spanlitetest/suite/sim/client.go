@@ -122,8 +122,15 @@ func (cl *client) connect(ctx context.Context) bool {
 	dial, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	s, err := testcluster.Connect(dial, cl.r.c, node)
-	if err == nil && cl.r.cfg.NoFastPaths {
-		if _, err = s.Exec(dial, "SET spanlite.fast_paths = off"); err != nil {
+	var settings string
+	if cl.r.cfg.NoFastPaths {
+		settings = "SET spanlite.fast_paths = off;"
+	}
+	if cl.r.cfg.Spills {
+		settings += "SET spanlite.write_buffer_keys = " + oneOf(cl.rng, "1", "1", "2", "3", "DEFAULT")
+	}
+	if err == nil && settings != "" {
+		if _, err = s.Exec(dial, settings); err != nil {
 			s.Close(dial)
 		}
 	}

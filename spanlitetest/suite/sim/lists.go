@@ -23,6 +23,11 @@ var listAppends = []string{
 	"INSERT INTO $t VALUES ($k, '') ON CONFLICT (k) DO UPDATE SET v = $t.v || '$n,'",
 	"MERGE INTO $t USING (VALUES ($k)) s (id) ON k = id WHEN MATCHED THEN UPDATE SET v = v || '$n,'",
 	"SAVEPOINT s; UPDATE $t SET v = v || '$n,' WHERE k = $k; RELEASE s",
+	// A write or a lock from before a savepoint must survive the rollback, and a later write must not.
+	"UPDATE $t SET v = v || '$n,' WHERE k = $k; SAVEPOINT s; UPDATE $t SET v = '' WHERE k = $k; INSERT INTO $t_users VALUES ($k);" +
+		"ROLLBACK TO s; RELEASE s",
+	"SELECT set_config('list.v', (SELECT v FROM $t WHERE k = $k FOR NO KEY UPDATE), true); SAVEPOINT s; UPDATE $t SET v = '' WHERE k = $k;" +
+		"ROLLBACK TO s; RELEASE s; UPDATE $t SET v = current_setting('list.v') || '$n,' WHERE k = $k",
 }
 
 // listReads has the ways to read the list $k. The statement query returns it, and after follows. The lock is chosen separately.

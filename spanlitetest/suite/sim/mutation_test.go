@@ -44,6 +44,19 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.NarrowInterval:     distant(history.Serializable, Drift),
 	invariant.SkipWait:           distant(history.Serializable, Drift),
 	invariant.SkipSnapshotWait:   distant(history.RepeatableRead, Drift, MoveLease),
+
+	invariant.PassUnpushed:         spilling(history.RepeatableRead, SlowLink),
+	invariant.UseProvisionalTime:   spilling(history.RepeatableRead, SlowLink),
+	invariant.MissSpilledChanges:   spilling(history.Serializable, SlowLink),
+	invariant.IgnoreSpilledLocks:   spilling(history.ReadCommitted, SlowLink),
+	invariant.KeepRolledBackSpills: spilling(history.ReadCommitted, SlowLink),
+	invariant.DropEarlierLocks:     spilling(history.ReadCommitted, SlowLink),
+	invariant.SplitWithoutSpills:   spilling(history.ReadCommitted, Split),
+	invariant.TidyVoidVersions:     spilling(history.Serializable, SlowLink),
+}
+
+func spilling(level history.Level, faults ...Fault) Config {
+	return Config{Level: level, Faults: faults, Spills: true}
 }
 
 // distant returns a run in which the clock of one region lags by much more than a commit takes in the others.

@@ -43,6 +43,8 @@ type Config struct {
 	Relay bool
 	// NoFastPaths turns spanlite.fast_paths off. All commits in several ranges then have intents.
 	NoFastPaths bool
+	// Spills makes most sessions spill their writes after a few keys, as large transactions do.
+	Spills bool
 	// Level is the isolation level of the transactions.
 	Level history.Level
 	// Faults has the kinds of faults to choose from. Default: AllFaults.

@@ -37,7 +37,7 @@ const scanClients = 6
 
 // randomConfig returns the cluster for a seed. The periods have no common divisor, so all combinations occur.
 func randomConfig(seed uint64) Config {
-	cfg := Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, NoFastPaths: seed%17 >= 14}
+	cfg := Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, NoFastPaths: seed%17 >= 14, Spills: seed%19%3 == 1}
 	if seed%4 == 3 {
 		cfg.Nodes = 5
 	}
@@ -143,6 +143,15 @@ func TestTornCommits(t *testing.T) {
 		check(t, Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, Pairs: true, Clients: 5, Faults: []Fault{
 			StallAndCrash, StallAndCrash, StallAndCrash, StallAndCrash, StallDisk, CrashAll, Split, Merge,
 		}})
+	})
+}
+
+// TestSpills runs all workloads with transactions that spill.
+func TestSpills(t *testing.T) {
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
+		cfg := randomConfig(seed)
+		cfg.Spills = true
+		check(t, cfg)
 	})
 }
 

@@ -51,6 +51,8 @@ type FastPaths struct {
 	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.
 	// It also lets a large UPDATE or DELETE spill in the background, and an UPDATE follow an undecided commit (txn.Locking.Early).
 	LateChecks bool
+	// BufferKeys is txn.Options.BufferKeys. With LateChecks, it says from which size on a statement uses bulk writes.
+	BufferKeys int64
 	// BlindWrites lets a commit write index entries without reading their keys (txn.Write.Blind).
 	BlindWrites bool
 	// Reuse lets an execution take the operators of an earlier one (exec.Cursor.Recycle).

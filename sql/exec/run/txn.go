@@ -41,7 +41,7 @@ type Writer interface {
 	VerifyClaims(ctx context.Context) error
 	VerifyKeys(ctx context.Context) error
 	Writes() int
-	WroteSince(key []byte, seq uint32) bool
+	LastWrite(ctx context.Context, key []byte, since uint32) (uint32, error)
 	XID() uint32
 }
 

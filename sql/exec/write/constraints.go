@@ -119,10 +119,14 @@ func tableError(r *State, t *catalog.Table, e *sqlstate.Error, column, constrain
 	return e
 }
 
-// writtenByFunction reports whether a function or trigger has written a row that the pipeline has not changed yet. It misses the writes
-// that have left the transaction's buffer.
-func (p *pipeline) writtenByFunction(key []byte) bool {
-	return p.r.ForeignWrites() > 0 && p.r.Txn.WroteSince(key, p.since)
+// WrittenByFunction reports whether a function or trigger has written a row after the sequence number since. The statement itself must
+// not have changed the row yet.
+func (r *State) WrittenByFunction(key []byte, since uint32) (bool, error) {
+	if r.ForeignWrites() == 0 {
+		return false, nil
+	}
+	seq, err := r.Txn.LastWrite(r.Ctx, key, since)
+	return seq != 0, err
 }
 
 // checkOld returns an error if a publication forbids a change, or if a function or trigger has changed the old row since it was read.
@@ -140,8 +144,11 @@ func (p *pipeline) checkOld(c *change) error {
 	if ok && err == nil {
 		changed, err = c.differsFrom(value)
 	}
+	if !changed && err == nil {
+		changed, err = p.r.WrittenByFunction(c.key, p.since)
+	}
 	switch {
-	case err != nil || !changed && !p.writtenByFunction(c.key):
+	case err != nil || !changed:
 		return err
 	case p.r.Plan.Kind == plan.KindMerge && !c.moves():
 		return errAlreadyModified("updated or deleted")

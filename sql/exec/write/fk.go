@@ -630,13 +630,16 @@ func (q *constraintQueue) tryEachReference(
 		}
 		rowKeys, left := page.rowKeys, false
 		lock.Since = page.readAt
-		err = q.r.getMany(rowKeys, lock, func(i int, value []byte, ts hlc.Timestamp) (err error) {
+		err = q.lockReferences(rowKeys, lock, func(i int, value []byte, ts hlc.Timestamp) (err error) {
 			if limit > 0 && count >= limit {
 				return nil
 			}
 			ok := value != nil
 			if ok {
 				ok, err = refers(rowKeys[i], value)
+			}
+			if !ok && ts > lock.Since && q.r.Txn.Isolation() == kv.RepeatableRead {
+				return &kv.RetryError{Reason: kv.RetryWriteTooOld, RetryTS: ts, Conflict: kv.Conflict{Key: rowKeys[i], Since: ts}}
 			}
 			left = left || value == nil && ts > lock.Since
 			if !ok || err != nil {
@@ -653,6 +656,18 @@ func (q *constraintQueue) tryEachReference(
 		}
 	}
 	return nil
+}
+
+// lockReferences locks referencing rows. At REPEATABLE READ, a row that is newer than the snapshot cannot be changed. But it still
+// forbids the removal of its key, so a mere check locks it at the present time.
+func (q *constraintQueue) lockReferences(ks [][]byte, lock txn.Locking, f func(i int, value []byte, ts hlc.Timestamp) error) error {
+	if !lock.NoWrite || q.r.Txn.Isolation() != kv.RepeatableRead || len(ks) == 0 {
+		return q.r.getMany(ks, lock, f)
+	}
+	if err := q.r.stopPrefetch(); err != nil {
+		return err
+	}
+	return q.r.WithWrites().AtNewest().GetMany(q.r.Ctx, ks, lock, f)
 }
 
 // indexFor returns an index of child that begins with the foreign key's columns, and the key prefix of the values in it. No index

@@ -96,9 +96,12 @@ func (q *constraintQueue) tryProbes(probes []fkProbe) (done int, err error) {
 	return len(probes), q.r.Canceled()
 }
 
-// mayBeRewritten reports whether the row of a check may have been written since. WroteSince knows only the buffered writes.
-func (q *constraintQueue) mayBeRewritten(c *fkCheck) bool {
-	return c.rowKeys != nil && (q.r.Txn.WroteSince(c.rowKeys[0], c.seq) || !q.r.Txn.WroteSince(c.rowKeys[0], 0))
+// rewrittenAt returns the sequence number of the last write of a check's row, or 0 if the row was not written after the check.
+func (q *constraintQueue) rewrittenAt(c *fkCheck) (uint32, error) {
+	if c.rowKeys == nil {
+		return 0, nil
+	}
+	return q.r.Txn.LastWrite(q.r.Ctx, c.rowKeys[0], c.seq)
 }
 
 // missing returns the error for a reference without a row, unless the check is void or will be repeated.
@@ -107,17 +110,17 @@ func (q *constraintQueue) missing(p *fkProbe) error {
 	if void, err := q.isVoid(c); void || err != nil {
 		return err
 	}
-	switch {
-	case p.err != nil || c.onlyLocks:
-		return p.err
+	switch rewritten, err := q.rewrittenAt(c); {
+	case p.err != nil || err != nil || c.onlyLocks:
+		return cmp.Or(p.err, err)
 	case q.r.Load != nil:
 		return q.r.Load.postpone(*c)
 	case c.turn > q.due:
 		c.failedEarly = true
 		q.early = append(q.early, *c)
 		return nil
-	case q.due != lastTurn && (c.moved || len(c.rowKeys) < rows || q.mayBeRewritten(c)): // the check now belongs to a later change
-		q.repeat(*c)
+	case q.due != lastTurn && (c.moved || len(c.rowKeys) < rows || rewritten != 0): // the check now belongs to a later change
+		q.repeat(*c, rewritten)
 		return nil
 	}
 	e := sqlstate.New(sqlstate.ForeignKeyViolation, "insert or update on table %q violates foreign key constraint %q", c.table.Name, c.fk.Name)
@@ -129,11 +132,11 @@ func (q *constraintQueue) missing(p *fkProbe) error {
 }
 
 // repeat queues a check again whose row has been written since. As in PostgreSQL, a deferred check takes the turn of the row's last
-// change, so it runs before the triggers of that change. Any other check runs last.
-func (q *constraintQueue) repeat(c fkCheck) {
+// change, so it runs before the triggers of that change. Any other check runs last. rewritten is the result of rewrittenAt.
+func (q *constraintQueue) repeat(c fkCheck, rewritten uint32) {
 	c.turn = lastTurn
 	if events := q.r.events; q.r.late {
-		i := sort.Search(len(events), func(i int) bool { return !q.r.Txn.WroteSince(c.rowKeys[0], events[i].seq) })
+		i := sort.Search(len(events), func(i int) bool { return rewritten <= events[i].seq })
 		if i < len(events) && events[i].seq > c.seq {
 			c.turn, c.seq = events[i].turn, events[i].seq
 		}

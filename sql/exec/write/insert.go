@@ -70,7 +70,7 @@ func (o *insertOp) insertAll(rows run.Operator) error {
 		if b == nil || err != nil {
 			return err
 		}
-		o.maybeCheckByIntent()
+		o.maybeCheckBySpill()
 		for k := range b.Len() {
 			row, at := o.newRow(o.root), b.RowAt(k)
 			for ord, c := range o.n.From {

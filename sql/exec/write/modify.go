@@ -66,8 +66,8 @@ func locksAsItReads(n plan.PhysNode) bool {
 	return ok && scan.Lock != nil
 }
 
-// bulkRows is the number of rows after which the writes of a statement are bulk writes (txn.Write).
-const bulkRows = 4096
+// The writes of a statement are bulk writes (txn.Write) once its rows would fill the write buffer, at keysPerRow keys each.
+const keysPerRow = 4
 
 // setBulk begins or ends the bulk writes.
 func (o *modifyOp) setBulk(bulk bool) {
@@ -109,7 +109,7 @@ func (o *modifyOp) changeRows() error {
 				return err
 			}
 		}
-		if !o.root.w.bulk && o.affected() >= bulkRows && o.batches && o.r.LateChecks && !o.r.Hide {
+		if !o.root.w.bulk && o.affected()*keysPerRow >= o.r.BufferKeys && o.batches && o.r.LateChecks && !o.r.Hide {
 			o.setBulk(true)
 		}
 		if _, err := o.applyEvent(o.event, c, c.from.set); err != nil {

@@ -26,12 +26,9 @@ const (
 	checkFirst keyCheck = iota
 	// checkByClaim writes the keys as claims (txn.Write). Their reads share the round trip of the foreign keys, or of the commit.
 	checkByClaim
-	// checkByIntent writes the keys as bulk claims, which need no reads. For many rows, the reads are half of the cost.
-	checkByIntent
+	// checkBySpill writes the keys as bulk claims, which need no reads. For many rows, the reads are half of the cost.
+	checkBySpill
 )
-
-// intentCheckRows is the number of rows after which a statement uses checkByIntent. Smaller statements can commit in one phase.
-const intentCheckRows = 16384
 
 // mayClaim reports whether an INSERT may use checkByClaim. The statement then goes on after a duplicate before it fails. So computing a
 // row must have no effects that survive the failure. COPY cannot claim keys, because its error names the line of the duplicate.
@@ -59,15 +56,15 @@ func (r *State) ReadEarly() bool {
 	return r.Last || silent
 }
 
-// maybeCheckByIntent is called before each batch. The plan must have no other writes, because they could depend on a row that turns out
-// to be a duplicate.
-func (o *insertOp) maybeCheckByIntent() {
+// maybeCheckBySpill is called before each batch. It changes the check once the statement has filled the write buffer. The plan must have
+// no other writes, because they could depend on a row that turns out to be a duplicate.
+func (o *insertOp) maybeCheckBySpill() {
 	r, rows := o.r, o.inserted
 	if r.Load != nil {
 		rows += r.Load.inserted
 	}
-	if r.LateChecks && rows >= intentCheckRows && o.n.Conflict == nil && !r.Hide && !r.Plan.CallsMayWrite && !o.anyTable(hasTriggers) {
-		r.keyCheck = checkByIntent
+	if r.LateChecks && rows >= r.BufferKeys && o.n.Conflict == nil && !r.Hide && !r.Plan.CallsMayWrite && !o.anyTable(hasTriggers) {
+		r.keyCheck = checkBySpill
 		if r.Load != nil {
 			r.Load.checksLate = true
 		}
@@ -80,10 +77,11 @@ func (o *insertOp) finishKeys(err error) error {
 	o.r.keyCheck = checkFirst // for the actions of foreign keys
 	switch {
 	case err != nil:
+		o.r.claimed = o.r.claimed || check == checkBySpill
 		return o.r.firstError(err)
 	case o.r.Load != nil:
 		o.r.Load.inserted += o.inserted
-	case check == checkByIntent:
+	case check == checkBySpill:
 		return o.r.WithWrites().VerifyClaims(o.r.Ctx)
 	}
 	return nil
@@ -169,8 +167,15 @@ func (r *State) Duplicate(ctx context.Context, entry, value []byte) error {
 	return run.InternalError("key %x exists, but the statement has not written its table", entry)
 }
 
-// RowKeyOf implements txn.Claimant. Bulk claims do not wait for the writers of rows.
-func (r *State) RowKeyOf(_, _ []byte) ([]byte, error) { return nil, nil }
+// RowKeyOf implements txn.Claimant.
+func (r *State) RowKeyOf(entry, value []byte) ([]byte, error) {
+	for _, w := range r.writers {
+		if w.t.ID == run.TableOf(entry) {
+			return w.RowKeyOf(entry, value)
+		}
+	}
+	return nil, nil
+}
 
 // RowKeyOf implements txn.Claimant.
 func (w *writer) RowKeyOf(entry, value []byte) ([]byte, error) {

@@ -159,10 +159,12 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 			return false, err
 		}
 	}
-	if p.writtenByFunction(c.key) { // the error of the delete comes before those of the insert
-		if err := p.checkOld(c); err != nil {
-			return false, err
-		}
+	written, err := p.r.WrittenByFunction(c.key, p.since)
+	if written { // the error of the delete comes before those of the insert
+		err = p.checkOld(c)
+	}
+	if err != nil {
+		return false, err
 	}
 	if ok, err = p.beforeInsert(c); ok || err != nil {
 		return ok, err

@@ -211,10 +211,14 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 // checkOldForTriggers returns an error if BEFORE triggers would get an old row that a function or trigger has changed. As in PostgreSQL,
 // the message is the same for all statements. key is nil for an insert.
 func (p *pipeline) checkOldForTriggers(t *catalog.Table, key []byte, event catalog.TriggerType) error {
-	if key != nil && p.writtenByFunction(key) && firesBeforeRows(t, event) {
+	if key == nil || !firesBeforeRows(t, event) {
+		return nil
+	}
+	written, err := p.r.WrittenByFunction(key, p.since)
+	if written {
 		return errAlreadyModified("updated")
 	}
-	return nil
+	return err
 }
 
 // firesBefore reports whether a table has a BEFORE trigger for one of the events.

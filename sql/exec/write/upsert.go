@@ -371,7 +371,9 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 		}
 		value = longbytes.Clone(v)
 	}
-	if o.touched[string(rowKey)] || o.r.HasRow(rowKey) || o.p.writtenByFunction(rowKey) {
+	if written, err := o.r.WrittenByFunction(rowKey, o.p.since); err != nil {
+		return err
+	} else if written || o.touched[string(rowKey)] || o.r.HasRow(rowKey) {
 		return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").
 			WithHint("Ensure that no rows proposed for insertion within the same command have duplicate constrained values.")
 	}

@@ -81,7 +81,7 @@ func (w *writer) insertKey(key, value []byte, unique bool) error {
 	switch {
 	case w.r.keyCheck == checkFirst || !unique:
 		write.Blind = true
-	case w.r.keyCheck == checkByIntent:
+	case w.r.keyCheck == checkBySpill:
 		write.Claimant, write.Bulk = w.r, true
 	default:
 		write.Claimant, w.r.claimed = w, true

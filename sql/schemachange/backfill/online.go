@@ -38,8 +38,8 @@ type OnlineHost interface {
 	Version() (*catalog.Table, *catalog.Index, error)
 	// Host returns a Host without a transaction, for the expressions of an index of t.
 	Host(ctx context.Context, t *catalog.Table) Host
-	// Run runs fn in a new transaction that uses t, and commits it. After a conflict it runs fn again. It returns current = false
-	// if there is a newer version of t. The transaction has then written nothing.
+	// Run runs fn in a new SERIALIZABLE transaction that uses t, and commits it. After a conflict it runs fn again.
+	// It returns current = false if there is a newer version of t. The transaction has then written nothing.
 	Run(ctx context.Context, t *catalog.Table, fn func(ctx context.Context, txn catalog.Txn) error) (current bool, err error)
 	// Save saves the state of the job.
 	Save(ctx context.Context) error
@@ -149,53 +149,69 @@ func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key,
 		return nil, 0, err
 	}
 	resume = slices.Clone(resume)
-	w := b.encoder
+	var unique []uniqueEntry
 	var buffered int64
-	for pos := 0; ; n++ {
-		key, value, _, next, ok := rows.Next(pos)
-		if !ok {
-			return resume, n, nil
-		}
+	for key, value := range rows.Pairs {
 		if buffered >= portionBytes {
 			b.limit = min(b.limit, max(n, lockRows+1)) // so that the next portion reads few rows in vain
-			return bytes.Clone(key), n, nil
+			resume = bytes.Clone(key)
+			break
 		}
-		pos = next
-		if b.limit <= lockRows {
-			if value, ok, err = txn.Get(ctx, key, kv.LockShare); err != nil {
+		if n++; b.limit <= lockRows {
+			locked, ok, err := txn.Get(ctx, key, kv.LockShare)
+			if err != nil {
 				return nil, 0, err
 			}
-			if !ok {
+			if value = bytes.Clone(locked); !ok {
 				continue
 			}
-			value = bytes.Clone(value)
 		}
-		for i, ord := range b.ords {
-			if b.row[ord], err = b.decoder.Datum(i, key, value); err != nil {
-				return nil, 0, err
+		err := b.entries(ctx, txn, key, value, func() error {
+			w := b.encoder
+			if buffered += BufferedBytes(w.key, w.value); w.exclusive {
+				unique = append(unique, uniqueEntry{bytes.Clone(w.key), bytes.Clone(w.value), key, value})
+				return nil
 			}
-		}
-		if err := rowenc.Of(b.t).LoadRow(ctx, txn, b.row); err != nil {
-			return nil, 0, err
-		}
-		err = w.entries(b.row, func() error {
-			if w.exclusive {
-				held, ok, err := txn.Get(ctx, w.key, kv.LockUpdate)
-				if err != nil {
-					return err
-				}
-				if ok && !bytes.Equal(held, w.value) {
-					return w.duplicate(w.values)
-				}
-				if ok {
-					return nil
-				}
-			}
-			buffered += BufferedBytes(w.key, w.value)
 			return txn.Put(ctx, bytes.Clone(w.key), bytes.Clone(w.value))
 		})
 		if err != nil {
 			return nil, 0, err
 		}
 	}
+	return resume, n, b.insertUnique(ctx, txn, unique)
+}
+
+// entries is indexEncoder.entries for a stored row.
+func (b *online) entries(ctx context.Context, txn catalog.Txn, key, value []byte, fn func() error) (err error) {
+	for i, ord := range b.ords {
+		if b.row[ord], err = b.decoder.Datum(i, key, value); err != nil {
+			return err
+		}
+	}
+	if err := rowenc.Of(b.t).LoadRow(ctx, txn, b.row); err != nil {
+		return err
+	}
+	return b.encoder.entries(b.row, fn)
+}
+
+// uniqueEntry is an entry whose key no other row may have.
+type uniqueEntry struct{ key, value, rowKey, rowValue []byte }
+
+// insertUnique writes the entries that the index lacks. It reads all keys in one round. The reads need no locks, because the transaction is
+// SERIALIZABLE: if a writer inserts one of the keys first, the commit fails, and the next attempt finds that entry.
+func (b *online) insertUnique(ctx context.Context, txn catalog.Txn, entries []uniqueEntry) error {
+	slices.SortFunc(entries, func(a, b uniqueEntry) int { return bytes.Compare(a.key, b.key) })
+	ks := make([][]byte, len(entries))
+	for i := range entries {
+		ks[i] = entries[i].key
+	}
+	return txn.GetMany(ctx, ks, func(i int, held []byte) error {
+		switch e := &entries[i]; {
+		case held != nil && !bytes.Equal(held, e.value), i > 0 && bytes.Equal(ks[i-1], e.key):
+			return b.entries(ctx, txn, e.rowKey, e.rowValue, func() error { return b.encoder.duplicate(b.encoder.values) })
+		case held == nil:
+			return txn.Put(ctx, e.key, e.value)
+		}
+		return nil
+	})
 }

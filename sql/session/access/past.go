@@ -60,7 +60,6 @@ func (ch *Checker) PresentLargeObject(o *catalog.LargeObject) (*catalog.LargeObj
 	defer t.Close()
 	defer t.Rollback(ch.state.Ctx)
 	t.SetLockTimeout(ch.state.Vars.Timeouts.Lock)
-	t.ReadFor(ch.state.Txn.KV)
 	coll := ch.presentCatalog(session.CatalogTxn{Txn: t})
 	defer coll.Release()
 	now, err := coll.LargeObjects().Lookup(ch.state.Ctx, o.ID, kv.LockNone)

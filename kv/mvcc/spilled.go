@@ -1,0 +1,355 @@
+package mvcc
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/storage"
+)
+
+// A transaction with a million rows cannot keep them in memory until it commits. If it stored them as intents, its commit would have to
+// write each row a second time. So it writes versions, in their final place. But the key of a version contains a timestamp, and the
+// commit timestamp is not known yet. Such a spilled version therefore has a provisional timestamp, and its value names the transaction.
+// The range's Spill of that transaction says what the version means:
+//
+//	stored                    Spill of T        a reader sees
+//	k@20 (T) "new"            pending           k@10 "old", once it knows that T will commit above its snapshot
+//	k@10     "old"            committed at 35   k@35 "new", k@10 "old"
+//	                          aborted           k@10 "old"
+//
+// The version is also T's lock on k, so no other transaction writes k between 20 and 35. The versions of a key thus have the same order
+// by either timestamp. If T spills k again, it adds a version with a higher provisional timestamp, and the highest one counts.
+//
+// Cursor.interpret is the only place that gives a spilled version its meaning. "Large transactions" in txn/DESIGN.md has the argument.
+//
+// The value of a spilled version is a header before the value of a plain version. Integers are little-endian.
+//
+//	+---------+---------+---------+--------------------------------+-------+---------+
+//	| head u8 | tag u64 | seq u32 | [ changed u32 | replaced u32 ] | flags | payload |
+//	+---------+---------+---------+--------------------------------+-------+---------+
+const (
+	headSpilled  = storage.SpilledBit // distinguishes the head from the flags of a plain version
+	headLineage  = 1 << 4             // changed and replaced are present (kv.Lineage); otherwise they are seq and 0
+	headNewKey   = 1 << 3             // the version has counted in Stats.Keys
+	headStrength = 1<<3 - 1
+
+	spilledHeaderLen = 1 + 8 + 4
+	lineageLen       = 4 + 4
+)
+
+// spilledValue is the value of a spilled version.
+type spilledValue []byte
+
+// isSpilled reports whether v is a well-formed spilledValue. payload refuses a malformed one.
+func isSpilled(v []byte) bool {
+	return len(v) > 0 && v[0] >= headSpilled && len(v) > spilledValue(v).headerLen() && v[0]&headStrength-1 < byte(kv.LockUpdate)
+}
+
+func (v spilledValue) headerLen() int {
+	return spilledHeaderLen + int(v[0]&headLineage)/headLineage*lineageLen
+}
+func (v spilledValue) strength() kv.LockStrength { return kv.LockStrength(v[0] & headStrength) }
+func (v spilledValue) tag() tag                  { return tag(binary.LittleEndian.Uint64(v[1:])) }
+func (v spilledValue) seq() uint32               { return binary.LittleEndian.Uint32(v[9:]) }
+func (v spilledValue) plain() []byte             { return v[v.headerLen():] }
+
+func (v spilledValue) ownWrites() kv.OwnWrites {
+	w := kv.OwnWrites{Changed: v.seq(), Deleted: isTombstone(v)}
+	if v[0]&headLineage != 0 {
+		w.Changed, w.Replaced = binary.LittleEndian.Uint32(v[spilledHeaderLen:]), binary.LittleEndian.Uint32(v[spilledHeaderLen+4:])
+	}
+	return w
+}
+
+// Progress is what a leaseholder has learned from the record of a transaction, and keeps in memory.
+type Progress struct {
+	Status kv.TxnStatus
+	// TS is the commit timestamp. If the transaction is pending, TS is the earliest one that is still possible.
+	TS hlc.Timestamp
+	// IgnoredSeqs is as in kv.TxnMeta, after a commit.
+	IgnoredSeqs []kv.SeqRange
+	// LearnedAt tells the leaseholder when to forget the entry.
+	LearnedAt hlc.Timestamp
+}
+
+// latest returns s together with c.Progress.
+func (c *Cursor) latest(s *Spill) *Spill {
+	if s.Status != kv.TxnPending || !c.Progress[s.Txn.ID].Status.Final() {
+		return s
+	}
+	p, ended := c.Progress[s.Txn.ID], *s
+	ended.Status, ended.Txn.WriteTS, ended.Txn.IgnoredSeqs = p.Status, p.TS, p.IgnoredSeqs
+	return &ended
+}
+
+// writer is what a cursor knows about the transaction of a spilled version.
+type writer struct {
+	tag tag
+	*Spill
+	// earliest is Progress.TS.
+	earliest hlc.Timestamp
+}
+
+// writerOf returns the transaction of a version. Its Spill is nil if the version is newer than c.Spills.
+func (c *Cursor) writerOf(v spilledValue) *writer {
+	g := v.tag()
+	for i := range c.writers {
+		if w := &c.writers[i]; w.tag == g && w.Spill != nil {
+			return w
+		}
+	}
+	copy(c.writers[1:], c.writers[:])
+	w := &c.writers[0]
+	if *w = (writer{tag: g, Spill: c.Spills.byTag(g)}); w.Spill != nil {
+		w.Spill, w.earliest = c.latest(w.Spill), c.Progress[w.Txn.ID].TS
+	}
+	return w
+}
+
+// isVoid reports whether no reader will ever see a version of s, which has the provisional timestamp ts. A version above the commit
+// comes from a late copy of a request.
+func (s *Spill) isVoid(ts hlc.Timestamp, v spilledValue) bool {
+	return s.Status == kv.TxnAborted || s.Status == kv.TxnCommitted && ts > s.Txn.WriteTS ||
+		s.Txn.Ignored(v.seq()) && !invariant.Mutated(invariant.KeepRolledBackSpills)
+}
+
+// isVoid is Spill.isVoid for any version.
+func (c *Cursor) isVoid(ts hlc.Timestamp, v []byte) bool {
+	if !isSpilled(v) {
+		return false
+	}
+	w := c.writerOf(v)
+	return w.Spill != nil && w.isVoid(ts, v)
+}
+
+// committedOnly are the options of a read that ignores all pending transactions.
+var committedOnly = &ReadOptions{TS: hlc.Max}
+
+// interpret returns the timestamp and the value of a stored version as a read sees them. The value has the format of a plain version.
+// It is nil if the read must continue with the next older version. The timestamp is zero for a write of the reader itself.
+//
+// The error is a *kv.IntentError if the version may still commit at a timestamp that matters to the read.
+func (c *Cursor) interpret(key keys.Key, ts hlc.Timestamp, v []byte, o *ReadOptions) (hlc.Timestamp, []byte, error) {
+	if len(v) == 0 {
+		return 0, nil, corruptValue(key, v)
+	} else if !isSpilled(v) {
+		return ts, v, nil
+	}
+	spilled, w := spilledValue(v), c.writerOf(v)
+	switch {
+	case w.Spill == nil:
+	case w.Status == kv.TxnAborted && o.Txn != nil && o.Txn.ID == w.Txn.ID:
+		return 0, nil, &kv.TxnAbortedError{ID: w.Txn.ID, Reason: "it was aborted by another transaction"}
+	case w.isVoid(ts, v):
+	case w.Status == kv.TxnCommitted:
+		if invariant.Mutated(invariant.UseProvisionalTime) {
+			return ts, spilled.plain(), nil
+		}
+		return w.Txn.WriteTS, spilled.plain(), nil
+	case o.Txn != nil && o.Txn.ID == w.Txn.ID:
+		if c.metIntents = true; !o.Txn.Ignored(spilled.seq()) {
+			c.ownSeq = spilled.seq()
+			return 0, spilled.plain(), nil
+		}
+	case max(ts, w.earliest) <= o.spillHorizon():
+		return 0, nil, &kv.IntentError{Intents: []kv.Conflict{w.conflict(key, max(ts, w.earliest))}}
+	}
+	return 0, nil, nil
+}
+
+func (s *Spill) conflict(key keys.Key, since hlc.Timestamp) kv.Conflict {
+	return kv.Conflict{Key: keys.Clone(key), Holder: s.Txn, Since: since}
+}
+
+// earliestChange returns the timestamp above which a search must look for the changes of a span in (after, upTo]. The engine can skip
+// blocks only by the stored timestamps, and that of a spilled version is below its commit. The result also covers the versions for
+// which interpret returns an error.
+func (c *Cursor) earliestChange(span keys.Span, after, upTo hlc.Timestamp, o *ReadOptions) hlc.Timestamp {
+	from, candidates := after, c.Spills.all
+	if c.Spills.lastCommit <= after {
+		candidates = c.Spills.pending
+	}
+	for _, s := range candidates {
+		if s.First > from || !s.overlaps(span) {
+			continue
+		}
+		s = c.latest(s)
+		committed := s.Status == kv.TxnCommitted && after < s.Txn.WriteTS && s.Txn.WriteTS <= upTo
+		if committed && !invariant.Mutated(invariant.MissSpilledChanges) || c.isUndecided(s, o) {
+			from = s.First - 1
+		}
+	}
+	return from
+}
+
+// isUndecided reports whether a read cannot pass all versions of another transaction yet.
+func (c *Cursor) isUndecided(s *Spill, o *ReadOptions) bool {
+	p := c.Progress[s.Txn.ID]
+	return s.Status == kv.TxnPending && !p.Status.Final() && (o.Txn == nil || o.Txn.ID != s.Txn.ID) && max(s.First, p.TS) <= o.spillHorizon()
+}
+
+// LikelyConflicts returns the transactions whose spilled versions may stop a read of a span. It does not read the engine.
+func (c *Cursor) LikelyConflicts(span keys.Span, o *ReadOptions) (found []kv.Conflict) {
+	for _, s := range c.Spills.pending {
+		if s.overlaps(span) && c.isUndecided(s, o) {
+			found = append(found, s.conflict(span.Start, s.First))
+		}
+	}
+	return found
+}
+
+// CheckSpills returns a *kv.IntentError if a spilled version in a span may still commit at or below ts. It ignores the versions of
+// reader, which may be nil.
+func (c *Cursor) CheckSpills(span keys.Span, ts hlc.Timestamp, reader *kv.TxnMeta) error {
+	return c.eachChange(span, ts, &ReadOptions{TS: ts, Snapshot: ts, Txn: reader}, nil)
+}
+
+// WriteSpilled is like WriteIntent, but writes a spilled version. The caller must have made sure that no other transaction has a
+// SpilledLock on the key. It must add the version to the Spill of the transaction in the same log entry.
+//
+// The result is the provisional timestamp. req.MinTS must be above the transaction's earlier versions (Spill.Last).
+func WriteSpilled(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc.Timestamp, error) {
+	newest, err := c.prepareSpilled(w, req, d)
+	if err != nil {
+		return 0, err
+	}
+	if repeated := newest.TS == 0 && c.ownSeq == req.Seq; req.IfAbsent && newest.Live && !repeated {
+		return newest.TS, ErrExists
+	}
+	head, flags := headSpilled|byte(req.Strength), byte(flagValue)
+	if !newest.isValue() {
+		head |= headNewKey
+	}
+	v := append(c.val[:0], head)
+	v = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(v, uint64(tagOf(req.Txn.ID))), req.Seq)
+	if l := req.Lineage; l != (kv.Lineage{}) {
+		v[0] |= headLineage
+		v = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(v, l.Changed(req.Seq)), l.Replaced)
+	}
+	if req.Deleted {
+		flags = flagTombstone
+		d.Tombstones++
+	} else if req.Lineage.Replaced != 0 {
+		flags = flagReplaces
+	}
+	c.val = append(v, flags)
+	ts := max(req.Txn.WriteTS, req.MinTS, newest.TS+1)
+	w.PutVersionWithHeader(req.Key, ts, c.val, req.Value)
+	d.addVersion(req.Key, len(v)+len(req.Value), newest.isValue())
+	return ts, nil
+}
+
+// prepareSpilled takes an intent out of the way of a spilled version. It returns the newest version that the writer sees.
+func (c *Cursor) prepareSpilled(w *storage.Batch, req *IntentRequest, d *Stats) (n Newest, err error) {
+	if req.Bare {
+		return req.Newest, nil
+	}
+	var i *Intent
+	if !req.NoIntents {
+		i, _, err = c.intent(req.Key)
+	}
+	switch {
+	case i == nil || len(i.Writes) == 0:
+	case i.Txn.ID == req.Txn.ID: // it remains from an attempt to commit
+		_, err = ResolveIntent(c, w, req.Key, &Resolution{Txn: req.Txn, Status: kv.TxnAborted}, d)
+	default:
+		n, passed, err := PassIntent(c, w, req.Key, d)
+		if !passed && err == nil {
+			err = &kv.IntentError{Intents: []kv.Conflict{i.Conflict()}}
+		}
+		return n, err
+	}
+	if req.Blind || err != nil {
+		return req.Newest, err
+	}
+	return c.newest(req.Key, &ReadOptions{TS: hlc.Max, Txn: req.Txn})
+}
+
+// eachPending calls fn for the spilled versions of a key that are neither decided nor rolled back, newest first. They all belong to one
+// transaction. eachPending ignores c.Progress, because a transaction keeps its locks until the range has stored its outcome.
+func (c *Cursor) eachPending(key keys.Key, fn func(s *Spill, ts hlc.Timestamp, v spilledValue)) error {
+	visit := func(ts hlc.Timestamp, v []byte) (more bool, _ error) {
+		if !isSpilled(v) {
+			return false, nil
+		}
+		s := c.Spills.byTag(spilledValue(v).tag())
+		if s == nil || s.isVoid(ts, v) {
+			return true, nil
+		}
+		if s.Status == kv.TxnPending {
+			fn(s, ts, v)
+		}
+		return s.Status == kv.TxnPending, nil
+	}
+	from := hlc.Max
+	for e, known := c.cachedEntry(key); known && (e.TS == 0 || !e.Withheld()); e, known = e.Older() {
+		if more, _ := visit(e.TS, e.Value); !more {
+			return nil
+		}
+		from = e.TS - 1
+	}
+	return c.eachVersionFrom(key, from, visit)
+}
+
+// SpilledLock is the row lock for which the spilled versions of a pending transaction stand.
+type SpilledLock struct {
+	// Txn is nil if there is no such lock. It must not be changed.
+	Txn      *kv.TxnMeta
+	Strength kv.LockStrength
+	// Seqs has the first sequence number for each strength, weakest first, or 0.
+	Seqs [kv.LockUpdate]uint32
+}
+
+// SpilledLock returns the lock on key, unless it belongs to the transaction except.
+func (c *Cursor) SpilledLock(key keys.Key, except kv.TxnID) (l SpilledLock, err error) {
+	if !slices.ContainsFunc(c.Spills.pending, func(s *Spill) bool { return s.Txn.ID != except && s.overlaps(keys.Span{Start: key}) }) {
+		return l, nil
+	}
+	err = c.eachPending(key, func(s *Spill, _ hlc.Timestamp, v spilledValue) {
+		if s.Txn.ID != except {
+			l.Txn, l.Strength, l.Seqs[v.strength()-1] = &s.Txn, max(l.Strength, v.strength()), v.seq()
+		}
+	})
+	return l, err
+}
+
+// OwnWrites describes the versions of key that a pending transaction has spilled.
+func (c *Cursor) OwnWrites(key keys.Key, txn *kv.TxnMeta) (all kv.OwnWrites, err error) {
+	var later []kv.OwnWrites
+	err = c.eachPending(key, func(s *Spill, _ hlc.Timestamp, v spilledValue) {
+		if s.Txn.ID == txn.ID && !txn.Ignored(v.seq()) {
+			later = append(later, v.ownWrites())
+		}
+	})
+	for _, w := range slices.Backward(later) {
+		all = all.Then(w)
+	}
+	return all, err
+}
+
+// Unspill replaces the versions of key that a prepared transaction has spilled by an intent at txn.WriteTS. Unlike a spilled version, an
+// intent can move above the commit of its transaction (putResolved).
+func Unspill(c *Cursor, w *storage.Batch, key keys.Key, txn *kv.TxnMeta, d *Stats) error {
+	var req *IntentRequest
+	err := c.eachPending(key, func(s *Spill, ts hlc.Timestamp, v spilledValue) {
+		if s.Txn.ID != txn.ID {
+			return
+		}
+		if req == nil && !txn.Ignored(v.seq()) {
+			req = &IntentRequest{Key: key, Value: slices.Clone(v.plain()[1:]), Deleted: isTombstone(v), Seq: v.seq(), Txn: txn}
+		}
+		removeSpilled(w, key, ts, v, d)
+	})
+	if req != nil && err == nil {
+		_, err = WriteIntent(c, w, req, d)
+	}
+	return err
+}
+
+func removeSpilled(w *storage.Batch, key keys.Key, ts hlc.Timestamp, v spilledValue, d *Stats) {
+	undoVersion(w, key, ts, len(v)-1, isTombstone(v), v[0]&headNewKey == 0, d)
+}

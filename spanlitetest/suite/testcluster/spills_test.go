@@ -1,0 +1,116 @@
+package testcluster
+
+// These tests check that other sessions cannot tell a transaction that has spilled from a small one.
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// startSpilling returns a session on node 1 that spills after 50 keys, and another one on node 2. The table t has 1000 rows in the range id.
+func startSpilling(t *testing.T) (c *cluster.Cluster, writer, other *Session, id uint64) {
+	c = cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+	writer, other = readCommitted(t, c, 1), readCommitted(t, c, 2)
+	exec(t, writer, `CREATE TABLE t (id int PRIMARY KEY, v int, code int UNIQUE); CREATE TABLE child (id int REFERENCES t);
+		INSERT INTO t SELECT g, 1, g FROM generate_series(1, 1000) g; SET spanlite.write_buffer_keys = 50`)
+	replicated(t, c, 1)
+	return c, writer, other, splitBefore(t, c, "t")
+}
+
+func TestReadsPassSpills(t *testing.T) {
+	const before = "[[1000 1000 1]]"
+	for write, after := range map[string]string{
+		"INSERT INTO t SELECT g, 1 FROM generate_series(1001, 2000) g": "[[2000 2000 1]]",
+		"UPDATE t SET v = 2":         "[[1000 2000 2]]",
+		"DELETE FROM t WHERE id > 7": "[[7 7 1]]",
+	} {
+		Simulate(t, func(t *testing.T) {
+			c, writer, reader, id := startSpilling(t)
+			proposals := func() int64 { return c.Node(1).Proposals() + c.Node(2).Proposals() + c.Node(3).Proposals() }
+			read := func(want string) {
+				const reads = 20
+				began, proposed := time.Now(), proposals()
+				for range reads {
+					rows := exec(t, reader, "SELECT (SELECT id FROM t ORDER BY id DESC LIMIT 1), sum(v), (SELECT v FROM t WHERE id = 7) FROM t")
+					require.Equal(t, want, fmt.Sprint(rows), write)
+				}
+				require.Less(t, time.Since(began), reads*10*time.Millisecond, "virtual time")
+				require.Less(t, proposals()-proposed, int64(reads/2), "only heartbeats and cleanups")
+			}
+			for _, level := range []string{"READ COMMITTED", "SERIALIZABLE"} {
+				exec(t, writer, "BEGIN ISOLATION LEVEL "+level+"; "+write)
+				for node := 1; node <= 3; node++ {
+					moveLease(t, c, id, node)
+					read(before)
+				}
+				exec(t, writer, "ROLLBACK")
+				read(before)
+			}
+			exec(t, writer, write)
+			read(after)
+		})
+	}
+}
+
+func TestSpilledLocks(t *testing.T) {
+	const update, insert = "UPDATE t SET v = 2;", "INSERT INTO t SELECT g, 1, g FROM generate_series(1001, 4000) g;"
+	Simulate(t, func(t *testing.T) {
+		c, writer, other, id := startSpilling(t)
+		for i, tc := range []struct {
+			write, probe string
+			// release is the statement that ends the wait of the probe, or "" if the probe must not wait.
+			release, want string
+		}{
+			{update, "INSERT INTO child VALUES (1)", "", "INSERT 0 1"},
+			{update, "SELECT FROM t WHERE id = 1 FOR SHARE NOWAIT", "", "55P03"},
+			{update, "SELECT FROM t FOR UPDATE SKIP LOCKED", "", "SELECT 0"},
+			{update, "SELECT FROM t FOR KEY SHARE SKIP LOCKED", "", "SELECT 1000"},
+			{update, "UPDATE t SET v = 3 WHERE id = 1 AND v = 1", "ROLLBACK TO s", "UPDATE 1"},
+			{update + "ROLLBACK TO s", "SELECT FROM t FOR UPDATE NOWAIT", "", "SELECT 1000"},
+			{"SELECT FROM t FOR SHARE; SAVEPOINT u; DELETE FROM t; ROLLBACK TO u", "SELECT FROM t FOR SHARE", "", "SELECT 1000"},
+			{"SELECT FROM t FOR SHARE; SAVEPOINT u; DELETE FROM t; ROLLBACK TO u", update, "ROLLBACK", "UPDATE 1000"},
+			{"DELETE FROM t", "INSERT INTO child VALUES (1)", "ROLLBACK TO s", "INSERT 0 1"},
+			{insert, update, "", "UPDATE 1000"},
+			{insert, "INSERT INTO child VALUES (1001)", "", "23503"},
+			{insert, "INSERT INTO t VALUES (1001)", "ROLLBACK TO s", "INSERT 0 1"},
+			{insert, "INSERT INTO t VALUES (0, 0, 1001)", "COMMIT", "23505"},
+			// A large INSERT also waits for the transaction that removes a duplicate, and reports a duplicate before a later error.
+			{"DELETE FROM t WHERE id = 4000", "INSERT INTO t SELECT -g, 1, g FROM generate_series(24000, 4000, -1) g", "COMMIT", "INSERT 0 20001"},
+			{"", "INSERT INTO t SELECT nullif(g, 3990) FROM generate_series(24000, 0, -1) g", "", "23505"},
+		} {
+			exec(t, writer, "BEGIN; SAVEPOINT s; "+tc.write)
+			moveLease(t, c, id, 1+i%3)
+			exec(t, other, "BEGIN")
+			waits, outcome := begun(t, other, tc.probe)
+			require.Equal(t, tc.release != "", waits, tc)
+			exec(t, writer, tc.release)
+			require.Equal(t, tc.want, outcome(), tc)
+			exec(t, writer, "ROLLBACK")
+			exec(t, other, "ROLLBACK")
+		}
+	})
+}
+
+// TestUniqueIndexInBatches builds a unique index at a distant node.
+func TestUniqueIndexInBatches(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		s := connect(t, c, 2)
+		exec(t, s, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT g, -g FROM generate_series(1, 5000) g")
+		replicated(t, c, 1)
+		separate(c, func(int, int) time.Duration { return time.Millisecond })
+		moveLease(t, c, splitBefore(t, c, "t"), 3)
+		plain := durationOf(t, s, "CREATE INDEX CONCURRENTLY ON t (v)")
+		require.Less(t, durationOf(t, s, "CREATE UNIQUE INDEX CONCURRENTLY ON t (v)"), 2*plain, "virtual time")
+		for _, rows := range []string{"1, 2", "1, 5000"} { // in one portion, and in two
+			_, err := s.Exec(t.Context(), "CREATE UNIQUE INDEX CONCURRENTLY ON t ((id > 0)) WHERE id IN ("+rows+")")
+			require.Equal(t, "23505", SQLState(err))
+		}
+	})
+}

@@ -1,0 +1,121 @@
+package participant
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
+	"github.com/spanlite/spanlite/kv/replica"
+)
+
+// This file lets reads pass the writes of an undecided transaction, without a write of their own.
+//
+// A read at 30 meets a version that T has spilled at 20. The read may ignore it only if T never commits at or below 30. So it pushes T:
+// the range of T's record notes in its timestamp cache that T must commit above 30. This leaseholder keeps the answer in memory, and all
+// reads up to 30 then pass all rows of T. If T has ended, the answer is its outcome. Nothing is replicated, and the next leaseholder
+// simply asks again.
+
+// progress has the answers to recent pushes. The zero value is empty. It is safe for concurrent use.
+type progress struct {
+	// mu orders the changes. Each one replaces the map, because cursors read it without a lock.
+	mu   sync.Mutex
+	txns atomic.Pointer[map[kv.TxnID]mvcc.Progress]
+}
+
+func (g *progress) load() map[kv.TxnID]mvcc.Progress {
+	if m := g.txns.Load(); m != nil {
+		return *m
+	}
+	return nil
+}
+
+func (g *progress) change(change func(map[kv.TxnID]mvcc.Progress)) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	next := map[kv.TxnID]mvcc.Progress{}
+	maps.Copy(next, g.load())
+	change(next)
+	g.txns.Store(&next)
+}
+
+func (g *progress) forget(id kv.TxnID) {
+	if _, ok := g.load()[id]; ok {
+		g.change(func(m map[kv.TxnID]mvcc.Progress) { delete(m, id) })
+	}
+}
+
+// learn keeps the answer to a push.
+func (p *Participant) learn(ctx context.Context, id kv.TxnID, news mvcc.Progress) error {
+	// Once all ranges have stored a commit, its record is removed, and the answer to a push means nothing. Such an answer must not reach a
+	// reader that began earlier. The valid lease proves that this replica would know of the commit.
+	if err := p.r.CheckLease(ctx); err != nil {
+		return err
+	}
+	if s := p.r.Spills().Get(id); s != nil && s.Status.Final() {
+		return nil
+	}
+	if news.Status == kv.TxnCommitted {
+		p.r.Clock().Update(news.TS)
+		p.r.WrittenBefore(news.TS)
+	}
+	news.LearnedAt = p.r.Clock().Peek()
+	p.progress.change(func(m map[kv.TxnID]mvcc.Progress) {
+		maps.DeleteFunc(m, func(_ kv.TxnID, old mvcc.Progress) bool { return news.LearnedAt.Sub(old.LearnedAt) > p.cfg.ExpireAfter })
+		if old := m[id]; !old.Status.Final() && (news.Status.Final() || old.TS < news.TS) {
+			m[id] = news
+		}
+	})
+	return nil
+}
+
+// pushBeforeScan returns a *kv.IntentError for the transactions that would probably stop a scan, so that it need not start twice. It leaves
+// out the SERIALIZABLE ones, because a needless push could make them fail.
+func (e *evaluation) pushBeforeScan(span keys.Span, o *mvcc.ReadOptions) error {
+	if e.req.Cache == nil || e.st.waitingSince != 0 {
+		return nil
+	}
+	likely := slices.DeleteFunc(e.c.LikelyConflicts(span, o), func(c kv.Conflict) bool { return c.Holder.Isolation == kv.Serializable })
+	if len(likely) == 0 {
+		return nil
+	}
+	return &kv.IntentError{Intents: likely}
+}
+
+// passSpillsUpTo makes sure that the spilled versions in a span commit above ts, before the span counts as read at ts.
+func (e *evaluation) passSpillsUpTo(span keys.Span, ts hlc.Timestamp) error {
+	err := e.c.CheckSpills(span, ts, e.b.Txn)
+	if err != nil {
+		e.st.pushTS = max(ts, e.outOfTheWay())
+	}
+	return err
+}
+
+// pushUndecided pushes the transactions in st.undecided. If none of them gives way, it pauses before the request tries again.
+func (p *Participant) pushUndecided(ctx context.Context, req *replica.Request, st *request) error {
+	met, now := st.undecided, p.r.Clock().Now()
+	if st.undecided = nil; st.waitingSince == 0 {
+		st.waitingSince = now
+	}
+	if invariant.Mutated(invariant.PassUnpushed) && st.pushTS != 0 {
+		return p.learn(ctx, met[0].Holder.ID, mvcc.Progress{TS: st.pushTS.Next()})
+	}
+	resolutions := p.resolutions.Load()
+	passed, err := p.pushAll(ctx, req, st, met)
+	waited, limit := now.Sub(st.waitingSince), time.Duration(req.Batch.LockTimeoutMicros)*time.Microsecond
+	switch {
+	case err != nil || passed || p.resolutions.Load() != resolutions:
+		return err
+	case req.Batch.Wait == kv.WaitError || limit > 0 && waited > limit:
+		return &kv.LockNotAvailableError{Conflict: met[0], TimedOut: req.Batch.Wait != kv.WaitError}
+	}
+	// Most such transactions are in the middle of their commits, so the first pauses are short.
+	return kv.Sleep(ctx, min(max(waited, time.Millisecond), p.cfg.PushAfter))
+}

@@ -1,0 +1,163 @@
+package participant
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
+	"github.com/spanlite/spanlite/kv/replica"
+)
+
+// This file writes, locks, rolls back and decides spilled versions. To other transactions, a spilled version must be the same as a
+// buffered write with a row lock. See "Large transactions" in txn/DESIGN.md. progress.go has the side of the readers.
+
+var errLateSpill = errors.New("participant: a later request of the transaction has overtaken this write")
+
+// writeSpilled is mvcc.WriteIntent for a transaction that spills.
+func (e *evaluation) writeSpilled(o *kv.Op, w *mvcc.IntentRequest) (hlc.Timestamp, error) {
+	t := e.b.Txn
+	if s := e.req.Spills.Get(t.ID); s != nil {
+		switch {
+		case s.Status.Final():
+			return 0, &kv.TxnAbortedError{ID: t.ID, Reason: "it has ended before"}
+		case s.Txn.Seq > t.Seq: // the version would hide a later one, or outlast a rollback
+			return 0, errLateSpill
+		}
+		w.MinTS = max(w.MinTS, s.Last.Next())
+	}
+	w.Strength, w.NoIntents = o.SpilledStrength(), e.req.NoIntents
+	ts, err := mvcc.WriteSpilled(e.c, e.write(), w, &e.req.Stats)
+	if err == nil {
+		e.noteSpilled(o.Key, ts)
+	}
+	return ts, err
+}
+
+// noteSpilled adds a version to the batch's change of the Spill.
+func (e *evaluation) noteSpilled(key keys.Key, ts hlc.Timestamp) {
+	if len(e.req.SpillChanges) == 0 {
+		t := *e.b.Txn
+		t.Anchor, t.IgnoredSeqs, t.Siblings = keys.Clone(t.Anchor), nil, nil
+		e.changeSpill(mvcc.Spill{Txn: t, First: ts})
+	}
+	s := &e.req.SpillChanges[0]
+	s.First, s.Last, s.Versions = min(s.First, ts), max(s.Last, ts), s.Versions+1
+	if n := len(s.Spans) - 1; n >= 0 && keys.SameIndex(s.Spans[n].Start, key) && bytes.Compare(s.Spans[n].End, key) <= 0 {
+		s.Spans[n].End = append(append(s.Spans[n].End[:0], key...), 0)
+	} else {
+		s.Spans = keys.JoinByIndex(append(s.Spans, keys.Span{Start: keys.Clone(key), End: keys.Next(key)}))
+	}
+}
+
+func (e *evaluation) changeSpill(s mvcc.Spill) {
+	e.req.SpillChanges = append(e.req.SpillChanges, mvcc.SpillChange{Spill: s})
+}
+
+// mayChangeSpill reports whether a transaction has a pending Spill that the batch has not changed yet.
+func (e *evaluation) mayChangeSpill(id kv.TxnID) bool {
+	return e.req.Spills.IsPending(id) && !slices.ContainsFunc(e.req.SpillChanges, func(c mvcc.SpillChange) bool { return c.Txn.ID == id })
+}
+
+// decideSpill commits or aborts all versions that a transaction has spilled in the range. It needs no latches on them: a concurrent
+// request still takes the transaction for pending, so it relies only on the answer to a push.
+func (e *evaluation) decideSpill(t *kv.TxnMeta, status kv.TxnStatus) {
+	if !e.mayChangeSpill(t.ID) {
+		return
+	}
+	outcome := kv.TxnMeta{ID: t.ID, WriteTS: e.req.Now}
+	if status == kv.TxnCommitted {
+		outcome.WriteTS, outcome.IgnoredSeqs = t.WriteTS, slices.Clone(t.IgnoredSeqs)
+		e.p.r.WrittenBefore(t.WriteTS)
+		e.p.locks.Forget(e.req.Now) // the table has never seen most of the locks
+		for _, span := range e.req.Spills.Get(t.ID).Spans {
+			e.inOrder(span.Start, t.WriteTS, t.ID)
+		}
+	}
+	e.changeSpill(mvcc.Spill{Txn: outcome, Status: status})
+	e.st.resolved = append(e.st.resolved, resolved{txn: t, span: everything, status: status, spilled: true})
+}
+
+// rollBack evaluates an OpRollBack. releaseSpilled then wakes the waiters.
+func (e *evaluation) rollBack() error {
+	t := e.b.Txn
+	if t == nil {
+		return errNeedsTxn
+	}
+	if e.mayChangeSpill(t.ID) {
+		e.changeSpill(mvcc.Spill{Txn: kv.TxnMeta{ID: t.ID, WriteTS: t.WriteTS, Seq: t.Seq, IgnoredSeqs: slices.Clone(t.IgnoredSeqs)}})
+	}
+	return nil
+}
+
+// releaseSpilled removes the locks in memory that an applied batch has replaced by spilled versions, or has rolled back.
+func (p *Participant) releaseSpilled(b *kv.Batch) {
+	if b.Txn == nil || !b.Txn.Spilled || len(b.Ops) == 0 {
+		return
+	}
+	switch b.Ops[0].Kind {
+	case kv.OpRollBack:
+		for i := range b.Ops {
+			p.unlock(b.Txn, &b.Ops[i])
+		}
+	case kv.OpPut, kv.OpDelete:
+		p.locks.Supersede(b.Txn.ID, func(yield func(keys.Key, kv.LockStrength) bool) {
+			for i := range b.Ops {
+				if o := &b.Ops[i]; o.UnlockFrom > 0 && o.Result&kv.Exists == 0 && !yield(o.Key, o.SpilledStrength()) {
+					return
+				}
+			}
+		})
+	}
+}
+
+// passSpilledLock precedes each lock and each write. It reports whether the spilled versions of other transactions let the operation o
+// use key. Otherwise it adds their lock to the lock table, and the request to its queue. The errors are those of locktable.Acquire.
+func (p *Participant) passSpilledLock(req *replica.Request, c *mvcc.Cursor, o *kv.Op, key keys.Key, wait kv.WaitPolicy) (free bool, err error) {
+	if len(req.Spills.Pending()) == 0 || invariant.Mutated(invariant.IgnoreSpilledLocks) {
+		return true, nil
+	}
+	st, strength := stateOf(req), writeStrength(o)
+	t := st.identity(req)
+	l, err := c.SpilledLock(key, t.ID)
+	switch {
+	case err != nil || l.Txn == nil || !strength.Conflicts(l.Strength):
+		return err == nil, err
+	case wait != kv.WaitBlock:
+		return false, &kv.LockNotAvailableError{Conflict: kv.Conflict{Key: keys.Clone(key), Holder: *l.Txn}}
+	}
+	if p.locks.AddSpilled(key, l.Txn, l.Seqs); !p.r.Spills().IsPending(l.Txn.ID) {
+		p.locks.ReleaseKey(l.Txn.ID, key) // the holder has just ended, and its release may have come too early for this key
+		return false, nil
+	}
+	// An insertion takes no lock on a row that is only being updated (lockIfAbsent).
+	if !o.IfAbsent || l.Strength == kv.LockUpdate {
+		if granted, err := p.locks.Acquire(&st.waiter, key, t, strength, o.Seq, wait); !granted {
+			st.waiting = err == nil
+			return false, err
+		}
+	}
+	// The request can also have the lock already, because a commit may release its locks in memory before this range stores the outcome.
+	st.waiting, err = p.locks.WatchWriters(&st.waiter, key, t, wait)
+	return false, err
+}
+
+// queryWrites evaluates an OpQueryWrites.
+func (e *evaluation) queryWrites(o *kv.Op) error {
+	if e.b.Txn == nil {
+		return errNeedsTxn
+	}
+	own, err := e.c.OwnWrites(o.Key, e.b.Txn)
+	o.SetOwnWrites(own)
+	return err
+}
+
+// tidy evaluates an OpTidy.
+func (e *evaluation) tidy(o *kv.Op) (err error) {
+	e.req.SpillChanges, err = mvcc.Tidy(e.p.r.Engine(), e.write(), e.req.Spills.Untidy(), o.Span(), &e.req.Stats)
+	return err
+}
