@@ -185,7 +185,8 @@ type Op struct {
 	// Seq is the transaction's sequence number of a write or lock. Savepoints need it for intents and locks that are already in
 	// the range.
 	Seq uint32
-	// UnlockFrom is the first sequence number whose locks the operation releases.
+	// UnlockFrom is the first sequence number whose locks the operation releases. For a spilled write, any positive value lets the
+	// version supersede the lock in memory.
 	UnlockFrom uint32
 	Lineage    Lineage
 
@@ -255,6 +256,14 @@ type RowFilter interface {
 	Encode(dst []byte) []byte
 	// Clone returns a copy for another part of the scan, which is read at the same time.
 	Clone() RowFilter
+}
+
+// SeekFilter is a RowFilter that chooses which parts of a span to read. A scan calls Seek instead of Next. The whole span up to resume
+// counts as read.
+type SeekFilter interface {
+	// Seek appends a page of the span to out. read appends at most the given number of rows of a part. Both have the limits and the
+	// resume key of OpScan.
+	Seek(span keys.Span, maxRows, maxBytes int64, read func(keys.Span, int64, *Rows) (keys.Key, error), out *Rows) (resume keys.Key, err error)
 }
 
 // EndTxn is the argument of OpEndTxn. The Op's Key is the anchor of the record.

@@ -26,8 +26,8 @@
 // # Bulk writes
 //
 // A replica ingests a large command as a sorted table if its keys are new (kv/storage/bulk.go). Data that nobody can reach yet is
-// written as versions, outside of the transaction (backfill.Writer). Other large writes are intents. After 100,000 of them, the session
-// waits for their resolution before it reports the commit.
+// written as versions, outside of the transaction (backfill.Writer). Other large writes are spilled versions ("Large
+// transactions" in txn/DESIGN.md).
 //
 // # History
 //

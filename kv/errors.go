@@ -73,7 +73,8 @@ type Conflict struct {
 	Since      hlc.Timestamp
 }
 
-// IntentError means that intents of other transactions are in the way. txn/participant handles it: it waits or pushes.
+// IntentError means that intents or pending spilled versions of other transactions are in the way. Holder.Spilled tells them apart.
+// txn/participant handles it: it waits or pushes.
 type IntentError struct{ Intents []Conflict }
 
 func (e *IntentError) Error() string {

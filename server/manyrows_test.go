@@ -11,7 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/session"
 )
 
-// BenchmarkManyRows measures statements that change many rows, including the resolution of their intents. The result is the
+// BenchmarkManyRows measures statements that change many rows. The result is the
 // processor time for each row in the table, because elapsed time means little on a busy machine.
 func BenchmarkManyRows(b *testing.B) {
 	const rows = "200000"

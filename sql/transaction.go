@@ -268,7 +268,7 @@ func (b *block) pushSavepoint(name string) {
 	t := b.state.EnsureTxnWithoutSnapshot()
 	b.state.Txn.Savepoints = append(b.state.Txn.Savepoints, session.Savepoint{
 		Name: name, KV: t.Savepoint(), Settings: b.state.Vars.Mark(), Notices: b.notifications.Mark(), ReadOnly: b.state.Txn.ReadOnly, Deferrable: b.state.Txn.Deferrable,
-		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn), Journal: b.state.Journal.Mark(),
+		Deferred: b.state.Txn.Deferred.Mark(), Advisory: len(b.advisory.Txn), Journal: b.state.Journal.Mark(), Changes: b.state.Txn.Changes.Mark(),
 		Uses: b.state.Txn.Catalog.Locks.MarkUses(), Audited: b.recorder.AuditMark(), CatchesErrors: b.state.Txn.CatchesErrors(),
 	})
 }
@@ -276,9 +276,6 @@ func (b *block) pushSavepoint(name string) {
 // releaseTables releases the table locks that were acquired after sp. It is called after a rollback to this savepoint.
 func (b *block) releaseTables(sp *session.Savepoint) {
 	b.state.Txn.Catalog.Locks.RollbackTableLocks(sp.Uses)
-	if len(b.state.Txn.KV.Meta().IgnoredSeqs) > 0 {
-		return // the transaction may have left intents in the tables, which would block schema changes
-	}
 	b.state.Txn.Catalog.Locks.RollbackUses(sp.Uses)
 }
 
@@ -336,6 +333,7 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 		return err
 	}
 	b.state.Journal.RollbackTo(sp.Journal)
+	b.state.Txn.Changes.RollbackTo(sp.Changes)
 	b.releaseTables(&sp)
 	b.advisory.ReleaseTxn(sp.Advisory)
 	if err := b.state.Txn.Catalog.RolledBackTo(ctx); err != nil {

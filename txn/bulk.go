@@ -38,9 +38,9 @@ type backgroundSpill struct {
 	err     error
 }
 
-// checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none. As for other claims, a key
-// must outlast the writer of its row. If it does not, checkInserted repeats the refused writes.
-func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
+// checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none. It first waits for any
+// transaction that is changing the key's row. If the key is then gone, it sends the refused writes again.
+func (r *reading) checkInserted(ctx context.Context, ops []kv.Op) error {
 	var refused []kv.Op
 	for i := range ops {
 		if ops[i].Result&kv.Exists != 0 {
@@ -50,7 +50,7 @@ func (t *Txn) checkInserted(ctx context.Context, ops []kv.Op) error {
 	if len(refused) == 0 {
 		return nil
 	}
-	r, first := t.reading(Snapshot{}), slices.MinFunc(refused, func(a, b kv.Op) int { return cmp.Compare(a.Seq, b.Seq) })
+	t, first := r.t, slices.MinFunc(refused, func(a, b kv.Op) int { return cmp.Compare(a.Seq, b.Seq) })
 	read := kv.Op{Key: first.Key, Seq: first.Seq}
 	if err := r.awaitRowWriter(ctx, &read, t.bulk.by); err != nil {
 		return err

@@ -18,7 +18,7 @@ const (
 	// writer, so a few are enough.
 	commitMovesMax = 20
 	// inFlightMax is the maximum number of writes that a STAGING record lists, because recovery must check each of them. A larger
-	// commit first spills its writes, so it needs two rounds.
+	// commit first spills its writes, and needs no STAGING record.
 	inFlightMax = 1000
 	// attemptsMax limits how often a one-phase commit is sent. Each new attempt means that a leaseholder was lost.
 	attemptsMax = 20

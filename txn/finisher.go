@@ -493,7 +493,8 @@ const unlockSpansMax = 1000
 // more locks, all of them are released in the background, like intents.
 const unlockNow = 10_000
 
-// release releases locks and removes intents, after a rollback or a commit without writes. The transaction's status is final.
+// release releases locks and resolves stored writes. It follows a rollback, a commit without writes, or the commit of a transaction that
+// has spilled. The transaction's status is final.
 func (t *Txn) release(ctx context.Context) {
 	t.abandonBulk()
 	t.stopHeartbeat()
@@ -511,7 +512,7 @@ func (t *Txn) release(ctx context.Context) {
 		return
 	}
 	if t.meta.Spilled && !t.stored.empty() {
-		t.db.resolveThenSubmit(ctx, t.takeCleanup())
+		t.db.resolveThenSubmit(ctx, t.committer.takeCleanup())
 		t.unregister()
 		return
 	}
@@ -520,14 +521,15 @@ func (t *Txn) release(ctx context.Context) {
 
 // releaseAsync leaves the work of release to the finisher.
 func (t *Txn) releaseAsync() {
-	if c := t.takeCleanup(); len(c.intents) > 0 || len(c.unlock) > 0 {
+	if c := t.committer.takeCleanup(); len(c.intents) > 0 || len(c.unlock) > 0 {
 		t.db.submit(c)
 	}
 	t.unregister()
 }
 
 // takeCleanup stops the goroutines of a transaction that has ended, and returns the work that remains.
-func (t *Txn) takeCleanup() cleanup {
+func (m *committer) takeCleanup() cleanup {
+	t := m.txn
 	t.abandonBulk()
 	t.stopHeartbeat()
 	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
@@ -560,7 +562,7 @@ func (m *committer) cleanUp(ctx context.Context, explicit bool, untold []keys.Ke
 			return written
 		})
 	})
-	c := t.takeCleanup()
+	c := m.takeCleanup()
 	if len(c.unlock) > 0 {
 		t.db.submit(cleanup{meta: c.meta, unlock: c.unlock})
 	}
@@ -581,7 +583,7 @@ func (m *committer) cleanUp(ctx context.Context, explicit bool, untold []keys.Ke
 	t.db.enqueue(t.db.finisher.resting, c)
 }
 
-// untoldSpansMax is the maximum length of cleanup.untold for a large transaction.
+// untoldSpansMax is the maximum length of cleanup.untold for a transaction with many intents.
 const untoldSpansMax = 100
 
 // detachedMeta returns a copy of the metadata that shares no memory with the Txn.

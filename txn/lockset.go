@@ -125,9 +125,9 @@ func (s *lockSet) relyOn(writes []kv.Op, spill bool) {
 	}
 }
 
-// markReplaced sets UnlockFrom of the writes whose spilled versions can replace the locks on their keys. A lock must stay in memory if
+// markSuperseded sets UnlockFrom of the writes whose spilled versions can replace the locks on their keys. A lock must stay in memory if
 // it is stronger than the version, or if it is older than a savepoint whose rollback would remove the version.
-func (s *lockSet) markReplaced(writes []kv.Op, open savepointList) {
+func (s *lockSet) markSuperseded(writes []kv.Op, open savepointList) {
 	for i := range writes {
 		writes[i].UnlockFrom = open.before(writes[i].Seq) + 1
 	}

@@ -73,14 +73,14 @@ func nextMove(moves []move, at hlc.Timestamp, seq uint32) (move, bool) {
 	return moves[i], true
 }
 
-// storedMoves returns the moves away from each key that have committed at a timestamp or later, and those that t has spilled.
-func (t *Txn) storedMoves(ctx context.Context, at Snapshot, rows []keys.Key, from hlc.Timestamp) ([][]move, error) {
+// storedMoves returns the moves away from each key that have committed at a timestamp or later, and those that the reader has spilled.
+func (v View) storedMoves(ctx context.Context, rows []keys.Key, from hlc.Timestamp) ([][]move, error) {
 	moves := make([][]move, len(rows))
 	pages, found := make([]Page, len(rows)), make([]kv.Rows, len(rows))
 	for i, row := range rows {
 		pages[i] = Page{Span: markersOf(row), ScanOptions: ScanOptions{Changes: true, Since: from.Prev()}, Rows: &found[i]}
 	}
-	if _, err := t.ReadSpans(ctx, at, pages, SpanOptions{}); err != nil {
+	if _, err := v.From.ReadSpans(ctx, v.At, pages, SpanOptions{}); err != nil {
 		return nil, err
 	}
 	for i := range pages {
@@ -101,7 +101,7 @@ func (r *reading) followRows(ctx context.Context, reads []Read) error {
 			ended, rows, first = append(ended, k), append(rows, k.Key), min(first, k.ended)
 		}
 	}
-	moves, err := r.t.storedMoves(ctx, r.t.Newest(), rows, first)
+	moves, err := r.t.At(r.t.Newest()).storedMoves(ctx, rows, first)
 	for i := 0; i < len(ended) && err == nil; i++ {
 		err = r.followRow(ctx, ended[i], moves[i])
 	}
@@ -119,7 +119,7 @@ func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
 		if last = m; len(m.to) == 0 {
 			return &kv.LeftPartitionError{}
 		}
-		further, err := r.t.storedMoves(ctx, r.t.Newest(), []keys.Key{m.to}, k.ended)
+		further, err := r.t.At(r.t.Newest()).storedMoves(ctx, []keys.Key{m.to}, k.ended)
 		if err != nil {
 			return err
 		}
@@ -151,7 +151,7 @@ func (t *Txn) ownMoves(ctx context.Context, key keys.Key, since uint32) (moves [
 	if t.IsTemporary(key) {
 		err = t.temp.eachWritten(span, add)
 	} else if t.stored.mayHaveSpilled(span, since) {
-		stored, err := t.storedMoves(ctx, Snapshot{}.Earlier(t.meta.ReadTS), []keys.Key{key}, t.meta.ReadTS.Next())
+		stored, err := t.At(Snapshot{}.Earlier(t.meta.ReadTS)).storedMoves(ctx, []keys.Key{key}, t.meta.ReadTS.Next())
 		if err != nil {
 			return nil, err
 		}

@@ -161,7 +161,7 @@ func TestIncrementInterrupted(t *testing.T) {
 	require.Equal(t, context.Canceled, err)
 }
 
-// TestSpillLostAnswer checks that intents are written again if the answer to a spill is lost.
+// TestSpillLostAnswer checks that a spill is sent again if its answer is lost.
 func TestSpillLostAnswer(t *testing.T) {
 	ctx := context.Background()
 	for _, f := range []fault{loseSilent, loseAnswer} {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 )
 
 // Reader has the two ways to read a transaction. Txn implements and documents them. View has shorthands for the usual cases.
@@ -194,12 +195,7 @@ func (r *reading) use() (record bool) {
 	return !r.at.Unrecorded && r.t.opts.AsOf.IsZero()
 }
 
-// SharedSnapshot returns the timestamp of t's reads, and whether other transactions may reuse its reads of [start, end). ok is
-// false if t may have written in the span. A read can move the timestamp,
-// so call SharedSnapshot after the read.
-//
-// The read prevents new versions below ts. But t itself can still write in the span and commit at ts. So an update of the result
-// needs the changes since ts.Prev().
-func (t *Txn) SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool) {
-	return t.meta.ReadTS, t.stored.empty() && !t.buf.any(start, end) && !t.IsTemporary(start)
+// MayHaveWritten returns false only if t has no write in span with a sequence number above seq. It sends no request.
+func (t *Txn) MayHaveWritten(span keys.Span, seq uint32) bool {
+	return len(t.stored.intents) > 0 || t.stored.mayHaveSpilled(span, seq) || t.buf.any(span.Start, span.End) || t.IsTemporary(span.Start)
 }

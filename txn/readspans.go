@@ -29,7 +29,7 @@ type ScanOptions struct {
 	AcceptMoved func(key []byte) bool
 	// Since skips rows that were committed at or before this timestamp.
 	Since hlc.Timestamp
-	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. SharedSnapshot must have accepted the span.
+	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. The span must have no buffered writes.
 	Changes bool
 	// Filter runs at the leaseholder. It is not used in a locking scan, or where the transaction's own writes must be merged
 	// with the rows. So the caller must also accept rows to which Filter was not applied.

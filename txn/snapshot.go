@@ -48,7 +48,7 @@ func (s Snapshot) Isolation(m *kv.TxnMeta) kv.Isolation {
 	return m.Isolation
 }
 
-// Earlier returns s as it was before it moved on from ts. It serves to complete an Unrecorded read at ts, and has the same restrictions.
+// Earlier returns s with the fixed timestamp ts. Its reads have the restrictions of Unrecorded.
 func (s Snapshot) Earlier(ts hlc.Timestamp) Snapshot {
 	s.own = &ownTime{ts: ts, limit: ts, used: true}
 	return s

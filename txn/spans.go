@@ -131,8 +131,9 @@ func (s *storedWrites) addSpill(ops []kv.Op, open savepointList) {
 	for ; n > 0 && s.spills[n-1].lastSeq > open.before(s.lastSeq); n-- {
 		spans = append(spans, s.spills[n-1].spans...)
 	}
+	// Released savepoints leave needless elements. Join the two oldest, so that the list stays about as long as that of the savepoints.
 	if s.spills = append(s.spills[:n], spilledSpans{keys.JoinByIndex(spans), s.lastSeq}); n > len(open)+1 {
-		s.spills[1].spans = keys.JoinByIndex(append(s.spills[1].spans, s.spills[0].spans...)) // some savepoints were released
+		s.spills[1].spans = keys.JoinByIndex(append(s.spills[1].spans, s.spills[0].spans...))
 		s.spills = slices.Delete(s.spills, 0, 1)
 	}
 }

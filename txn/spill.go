@@ -78,7 +78,7 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	}
 	// Remember the keys first, because a request that fails may have written some of them.
 	if t.meta.Spilled {
-		t.locks.markReplaced(ops, t.savepoints)
+		t.locks.markSuperseded(ops, t.savepoints)
 		t.stored.addSpill(ops, t.savepoints)
 	} else {
 		t.stored.addIntents(ops, &t.mem)
@@ -97,7 +97,7 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 		return t.failed(err)
 	}
 	t.stored.noteCrowd(ops)
-	if err := t.checkInserted(ctx, ops); err != nil {
+	if err := t.reading(Snapshot{}).checkInserted(ctx, ops); err != nil {
 		return err
 	}
 	// The stored writes now serve as the locks. They have verified that the locks were not lost before.

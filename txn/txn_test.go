@@ -885,8 +885,7 @@ func TestLargeTransaction(t *testing.T) {
 	require.Equal(t, rows, n)
 }
 
-// TestResolutionOverRanges checks a large transaction that remembers its intents as spans over several ranges. Each range
-// resolves a limited number at a time. All intents must be versions before the record is removed.
+// TestResolutionOverRanges checks a transaction that has spilled in several ranges. All must store the outcome before the record is removed.
 func TestResolutionOverRanges(t *testing.T) {
 	const rows = 24_000
 	ctx := t.Context()
@@ -1275,7 +1274,7 @@ func TestSinceAndClear(t *testing.T) {
 	require.Equal(t, "a=1 y=5 ", got, "history goes too")
 }
 
-// TestUndoMemory writes many rows after a savepoint. Once they have become intents, a rollback needs no memory for them.
+// TestUndoMemory writes many rows after a savepoint. Once they have spilled, a rollback needs no memory for them.
 func TestUndoMemory(t *testing.T) {
 	ctx := context.Background()
 	c := newCluster(t, txn.Config{BufferBytesMax: 10_000}, "m")

@@ -119,9 +119,8 @@ func TestViewKeepsSnapshot(t *testing.T) {
 	require.Equal(t, "a=2 b=3 ", got)
 }
 
-// TestIntentDoesNotGrow spills the same keys again and again. If the intents kept all earlier writes, they would soon exceed the
-// size of a command.
-func TestIntentDoesNotGrow(t *testing.T) {
+// TestRepeatedSpills spills the same key again and again. The commands must not grow.
+func TestRepeatedSpills(t *testing.T) {
 	c := newCluster(t, txn.Config{BufferBytesMax: 1})
 	tx := c.db.Begin(committed)
 	defer tx.Close()

@@ -113,7 +113,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/catalog/system/gen", ""},
 	{"sql/search/lexicon", "sql/catalog sql/sqlstate sql/search/textsearch/language sql/types"},
 	{"sql/catalog/stats", "kv sql/catalog sql/heaplimit sql/search/textsearch sql/types"},
-	{"sql/catalog/rowenc", "sql/catalog sql/sqlstate sql/types"},
+	{"sql/catalog/rowenc", "kv sql/catalog sql/sqlstate sql/types"},
 	{"sql/catalog/partitioning", "sql/catalog sql/expr sql/catalog/rowenc sql/types"},
 	{"sql/search/hnsw", "sql/guard"},
 	{"sql/search/postings", ""},

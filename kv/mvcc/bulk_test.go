@@ -13,8 +13,8 @@ import (
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
-// TestResolveSpanAsSingles checks that resolving intents as a span has the same result as resolving them one by one. Long runs of
-// intents are removed at once, but the intents of other transactions and their Passed lists must remain.
+// TestResolveSpanAsSingles checks that resolving intents as a span has the same result as resolving them one by one. The
+// intents of other transactions and their Passed lists must remain.
 func TestResolveSpanAsSingles(t *testing.T) {
 	const n = 3000
 	key := func(i int) keys.Key { return keys.Key{'k', byte(i >> 8), byte(i), byte(i % 3)} }

@@ -49,10 +49,7 @@ type Cursor struct {
 	bounded    bool // the iterator has bounds
 	rangeKeys  bool // the iterator returns range tombstones
 	metIntents bool // the last Get or Scan has found an intent, or a spilled version of the reader
-	// writers caches the last results of writerOf. The rows of a table usually come from a few large transactions.
-	writers [4]writer
-	// ownSeq is the sequence number of the last own write that interpret has returned.
-	ownSeq uint32
+	spilled    spilledReads
 
 	gaps  gaps.View
 	waste waste
@@ -105,7 +102,7 @@ func (c *Cursor) Close() error {
 	c.r, c.it, c.Committed, c.bare = nil, nil, nil, keys.Span{}
 	c.cached, c.gaps, c.visited = nil, gaps.View{}, 0
 	c.Spills, c.Progress = nil, nil
-	clear(c.writers[:])
+	clear(c.spilled.writers[:])
 	clear(c.vacant)
 	c.vacant = c.vacant[:0]
 	c.bounded, c.rangeKeys, c.ExpectsKeys, c.Filtered = false, false, false, 0
@@ -376,7 +373,8 @@ func (c *Cursor) find(key keys.Key, o *ReadOptions) (ts hlc.Timestamp, v []byte,
 			}
 		}
 	}
-	// An own write is above all committed versions. So the first of these ends the search for one, and a seek skips the other new ones.
+	// The reader's own versions lie above all committed ones, so the search begins at the ceiling. At the first committed version above
+	// the horizon, it seeks to the horizon.
 	for from, again := o.ceiling(), true; again && err == nil; from = horizon {
 		ts, v, again = 0, nil, false
 		err = c.eachVersionFrom(key, from, func(stored hlc.Timestamp, value []byte) (more bool, err error) {

@@ -46,7 +46,7 @@
 //
 // # Invariants
 //
-//   - A version is written once and never changed. Only garbage collection and Tidy remove it.
+//   - A version is written once and never changed. Only garbage collection, Undo, Tidy and Unspill remove it.
 //   - The versions of a key are written with ascending timestamps. Void spilled versions do not count.
 //   - A key has at most one intent, of one epoch of one transaction. The key has no version at or above the intent's
 //     timestamp. If the intent has replaced intents of other transactions, it keeps their ids (Intent.Passed).

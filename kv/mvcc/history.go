@@ -244,7 +244,7 @@ func (h *historyScan) readVersions(key keys.Key) (complete bool, err error) {
 	return complete, err
 }
 
-// endsAt reports whether the last element of h.versions has a timestamp. A transaction that has spilled a key several times has
+// endsAt reports whether the last element of h.versions has the timestamp ts. A transaction that has spilled a key several times has
 // several versions with its commit timestamp.
 func (h *historyScan) endsAt(ts hlc.Timestamp) bool {
 	return len(h.versions) > 0 && h.versions[len(h.versions)-1].ts == ts

@@ -542,7 +542,7 @@ func (c *Cursor) intent(key keys.Key) (*Intent, int, error) {
 // It usually uses a Get instead of an iterator. The intent of a frequently written row may have been set and deleted thousands of
 // times since the last flush. A Get reads only the newest of these entries, but an iterator steps over all of them.
 func (c *Cursor) lookUpIntent() (v []byte, ok bool, err error) {
-	if c.intentIt == nil { // a large batch would fill pages that its own intents then remove
+	if c.intentIt == nil {
 		if e, known := c.cachedEntry(c.key); known && (e.Key == nil || !e.Withheld()) {
 			return e.Value, e.Key != nil, nil
 		}

@@ -94,16 +94,24 @@ type writer struct {
 	earliest hlc.Timestamp
 }
 
+// spilledReads is what a cursor remembers of the spilled versions that it has read.
+type spilledReads struct {
+	// writers caches the last results of writerOf. The rows of a table usually come from a few large transactions.
+	writers [4]writer
+	// ownSeq is the sequence number of the last own write that interpret has returned.
+	ownSeq uint32
+}
+
 // writerOf returns the transaction of a version. Its Spill is nil if the version is newer than c.Spills.
 func (c *Cursor) writerOf(v spilledValue) *writer {
 	g := v.tag()
-	for i := range c.writers {
-		if w := &c.writers[i]; w.tag == g && w.Spill != nil {
+	for i := range c.spilled.writers {
+		if w := &c.spilled.writers[i]; w.tag == g && w.Spill != nil {
 			return w
 		}
 	}
-	copy(c.writers[1:], c.writers[:])
-	w := &c.writers[0]
+	copy(c.spilled.writers[1:], c.spilled.writers[:])
+	w := &c.spilled.writers[0]
 	if *w = (writer{tag: g, Spill: c.Spills.byTag(g)}); w.Spill != nil {
 		w.Spill, w.earliest = c.latest(w.Spill), c.Progress[w.Txn.ID].TS
 	}
@@ -152,7 +160,7 @@ func (c *Cursor) interpret(key keys.Key, ts hlc.Timestamp, v []byte, o *ReadOpti
 		return w.Txn.WriteTS, spilled.plain(), nil
 	case o.Txn != nil && o.Txn.ID == w.Txn.ID:
 		if c.metIntents = true; !o.Txn.Ignored(spilled.seq()) {
-			c.ownSeq = spilled.seq()
+			c.spilled.ownSeq = spilled.seq()
 			return 0, spilled.plain(), nil
 		}
 	case max(ts, w.earliest) <= o.spillHorizon():
@@ -217,7 +225,7 @@ func WriteSpilled(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hl
 	if err != nil {
 		return 0, err
 	}
-	if repeated := newest.TS == 0 && c.ownSeq == req.Seq; req.IfAbsent && newest.Live && !repeated {
+	if repeated := newest.TS == 0 && c.spilled.ownSeq == req.Seq; req.IfAbsent && newest.Live && !repeated {
 		return newest.TS, ErrExists
 	}
 	head, flags := headSpilled|byte(req.Strength), byte(flagValue)
@@ -341,6 +349,7 @@ func Unspill(c *Cursor, w *storage.Batch, key keys.Key, txn *kv.TxnMeta, d *Stat
 		}
 		if req == nil && !txn.Ignored(v.seq()) {
 			req = &IntentRequest{Key: key, Value: slices.Clone(v.plain()[1:]), Deleted: isTombstone(v), Seq: v.seq(), Txn: txn}
+			req.Lineage.Replaced = v.ownWrites().Replaced
 		}
 		removeSpilled(w, key, ts, v, d)
 	})

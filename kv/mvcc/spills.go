@@ -33,8 +33,8 @@ type Spill struct {
 type SpillChange struct {
 	// Spill is added to the stored one.
 	Spill
-	// Tidied says instead that the transaction has no versions in Spans any more.
-	Tidied bool
+	// Removed says instead that the range no longer has versions of the transaction in Spans, after Tidy or a split.
+	Removed bool
 }
 
 // Code encodes or decodes s.
@@ -52,7 +52,7 @@ func (s *Spill) Code(c *kv.Coder) {
 func CodeSpillChanges(c *kv.Coder, list *[]SpillChange) {
 	for i := range kv.CodeList(c, list) {
 		(*list)[i].Code(c)
-		c.Bools(&(*list)[i].Tidied)
+		c.Bools(&(*list)[i].Removed)
 	}
 }
 
@@ -91,7 +91,7 @@ func (s *Spill) Within(span keys.Span) Spill {
 
 // apply returns s after a change.
 func (s Spill) apply(c *SpillChange) Spill {
-	if c.Tidied {
+	if c.Removed {
 		for _, done := range c.Spans {
 			below, above := keys.Span{End: done.Start}, keys.Span{Start: done.End, End: keys.KeyMax}
 			s.Spans = append(s.Within(below).Spans, s.Within(above).Spans...)
@@ -159,7 +159,7 @@ func (t *Spills) With(changes ...SpillChange) *Spills {
 		c := &changes[i]
 		if at, found := next.search(tagOf(c.Txn.ID)); found {
 			next.all[at] = new(next.all[at].apply(c))
-		} else if !c.Tidied && len(c.Spans) > 0 {
+		} else if !c.Removed && len(c.Spans) > 0 {
 			next.all = slices.Insert(next.all, at, new(c.Spill))
 		}
 	}

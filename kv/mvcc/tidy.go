@@ -94,7 +94,7 @@ func Tidy(r storage.Reader, w *storage.Batch, untidy *Spills, span keys.Span, d 
 	rewrite()
 	changes := untidy.Within(done)
 	for i := range changes {
-		changes[i].Tidied = true
+		changes[i].Removed = true
 	}
 	return changes, err
 }

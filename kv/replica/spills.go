@@ -67,7 +67,7 @@ func (a *applier) splitSpills(right *kv.RangeDescriptor) []mvcc.SpillChange {
 	span := keys.Span{Start: bytes.Clone(right.Start), End: bytes.Clone(right.End)}
 	moved, removed := a.spills.Within(span), a.spills.Within(span)
 	for i := range removed {
-		removed[i].Tidied = true
+		removed[i].Removed = true
 	}
 	a.changeSpills(removed)
 	if invariant.Mutated(invariant.SplitWithoutSpills) {

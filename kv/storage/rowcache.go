@@ -203,7 +203,8 @@ func (e *Engine) CacheCovers(key keys.Key) (known bool) {
 	return known
 }
 
-// entryValueBytes is the size of a version of an index entry that has only a key. Queries read little of a new index.
+// entryValueBytes is the size of a plain version of an index entry that has only a key. cacheIngested skips such entries, because
+// queries read little of a new index.
 const entryValueBytes = 3
 
 // cacheIngested puts the rows of an ingested batch into the row cache, as long as this has room to spare. A load is usually followed

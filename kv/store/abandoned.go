@@ -54,15 +54,14 @@ func (s *Store) cleanIntents(ctx context.Context, h *handle) error {
 }
 
 // cleanSpills stores the outcomes of old transactions with spilled versions. Readers keep them only in memory.
-func (s *Store) cleanSpills(ctx context.Context, h *handle) error {
-	c := s.cluster.Load()
+func (h *handle) cleanSpills(ctx context.Context, sender kv.Sender, old hlc.Timestamp) error {
 	for _, spill := range h.r.Spills().Pending() {
-		if c == nil || spill.Last >= s.abandonedBefore() {
+		if spill.Last >= old {
 			continue
 		}
 		txn := spill.Txn
 		push := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPushTxn, Key: txn.Anchor, PushTxn: &txn, PushKind: kv.PushTouch}}}
-		err := c.Sender.Send(ctx, &push)
+		err := sender.Send(ctx, &push)
 		if o := &push.Ops[0]; err == nil && o.TxnStatus.Final() {
 			if o.Record != nil {
 				txn = o.Record.Txn

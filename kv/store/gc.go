@@ -73,8 +73,10 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 			return 0, err
 		}
 	}
-	if err := s.cleanSpills(ctx, h); err != nil {
-		return 0, err
+	if c := s.cluster.Load(); c != nil {
+		if err := h.cleanSpills(ctx, c.Sender, s.abandonedBefore()); err != nil {
+			return 0, err
+		}
 	}
 	records, err := s.gc.hasRecords(h.r.Desc())
 	if err != nil {

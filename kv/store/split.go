@@ -122,8 +122,7 @@ func (s *Store) setAutomatic(ctx context.Context, id keys.RangeID, automatic boo
 	return liveness.SetAutomatic(ctx, s.cluster.Load().Sender, id, automatic)
 }
 
-// splittable returns the size that decides about a split. It counts only versions, because FindSplitKey divides only these. If
-// intents counted, a large transaction would cause one split after another in a range with few versions.
+// splittable returns the size that decides about a split. It counts only versions, because FindSplitKey divides only these.
 func splittable(r *replica.Replica) int64 {
 	st := r.Stats()
 	return st.KeyBytes + st.ValueBytes

@@ -41,7 +41,7 @@ type Store struct {
 	// reserved has the spans of the splits, merges and Raft snapshots that are being applied.
 	reserved reservations
 
-	queues struct{ directory, split, replicate, gc, tidy, compact, merge, consistency, remove *queue }
+	queues queues
 
 	checks checksums
 	// merges is a semaphore that permits one merge at a time.
@@ -86,7 +86,7 @@ func Open(cfg Config) (*Store, error) {
 	s.queues.split = newQueue("split", 1, s.processSplit)
 	s.queues.replicate = newQueue("replicate", 3, s.processReplicate)
 	s.queues.gc = newQueue("gc", readers, s.processGC)
-	s.queues.tidy = newQueue("tidy", readers, s.processTidy)
+	s.queues.tidy = newQueue("tidy", readers, s.queues.processTidy)
 	s.queues.compact = newQueue("compact", 1, s.gc.processCompact)
 	s.queues.merge = newQueue("merge", 1, s.processMerge)
 	s.queues.consistency = newQueue("consistency", readers, s.processConsistency)
@@ -587,6 +587,9 @@ func (s *Store) scan(ctx context.Context) {
 		}
 	}
 }
+
+// queues has a queue for each kind of background work.
+type queues struct{ directory, split, replicate, gc, tidy, compact, merge, consistency, remove *queue }
 
 // enqueue adds a range to the queues that may have work for it.
 func (s *Store) enqueue(id keys.RangeID, h *handle) {

@@ -20,22 +20,22 @@ const (
 )
 
 // processTidy tidies one portion of the spilled versions in a range (mvcc.Tidy).
-func (s *Store) processTidy(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
+func (qs *queues) processTidy(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	untidy := h.r.Spills().Untidy()
 	if !h.holdsLease() || h.r.Frozen() || len(untidy.All()) == 0 {
 		return 0, nil
 	}
-	began, due := time.Now(), s.cfg.Clock.Peek().Add(-tidyDelay)
+	began, due := time.Now(), h.r.Clock().Peek().Add(-tidyDelay)
 	if len(untidy.All()) < untidyMax && !slices.ContainsFunc(untidy.All(), func(t *mvcc.Spill) bool { return t.Txn.WriteTS < due }) {
 		return tidyDelay, nil
 	}
-	span, err := mvcc.NextToTidy(s.cfg.Engine, untidy)
+	span, err := mvcc.NextToTidy(h.r.Engine(), untidy)
 	if err == nil {
 		err = h.r.Send(ctx, &kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{Kind: kv.OpTidy, Key: span.Start, EndKey: span.End}}})
 	}
 	if err != nil {
 		return 0, fmt.Errorf("tidy spilled versions: %w", err)
 	}
-	s.queues.tidy.add(id)
+	qs.tidy.add(id)
 	return 0, kv.Sleep(ctx, time.Since(began)) // the work takes at most half of a processor
 }

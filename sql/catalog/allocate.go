@@ -147,7 +147,8 @@ func (a idCounter) inUse(first, end ID) bool {
 
 // traced reports whether the key space has a trace of an ID from first to end (exclusive).
 func (a idCounter) traced(ctx context.Context, first, end ID) (bool, error) {
-	// A refresh from the beginning of time fails if a span has any version or intent. With WaitError, it pushes no transaction.
+	// A refresh from the beginning of time fails if a span has any committed version. With WaitError, it also fails at an intent. It passes
+	// pending spilled versions like buffered writes, whose IDs are just behind the counter.
 	now := a.c.db.Now()
 	b := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{ReadTS: now, WriteTS: now, StartTS: now, UncertaintyLimit: now}, Wait: kv.WaitError}}
 	add := func(start, end keys.Key) { b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRefresh, Key: start, EndKey: end}) }

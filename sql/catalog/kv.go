@@ -14,9 +14,9 @@ type Txn interface {
 	// Get reads the newest visible value of key, including the transaction's own writes. If lock is not LockNone, it locks the
 	// key first. The value is valid until the next call.
 	Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error)
-	// GetMany is like Get without a lock, but reads all keys in one round. It calls fn for each key in order. value is nil if the
+	// GetMany is like Get, but reads all keys in one round. It calls fn for each key in order. value is nil if the
 	// key does not exist, and is valid only during the call.
-	GetMany(ctx context.Context, keys [][]byte, fn func(i int, value []byte) error) error
+	GetMany(ctx context.Context, keys [][]byte, lock kv.LockStrength, fn func(i int, value []byte) error) error
 	// ScanPage appends pairs of [start, end) to dst, including the transaction's own writes. It returns the start of the next
 	// page, or nil at the end. If maxRows is 0, the implementation chooses the size of a page.
 	ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error)
@@ -53,9 +53,9 @@ type DB interface {
 }
 
 // GetEach implements Txn.GetMany with Txn.Get, for stores that need no round trips.
-func GetEach(ctx context.Context, txn Txn, keys [][]byte, fn func(i int, value []byte) error) error {
+func GetEach(ctx context.Context, txn Txn, keys [][]byte, lock kv.LockStrength, fn func(i int, value []byte) error) error {
 	for i, key := range keys {
-		value, _, err := txn.Get(ctx, key, kv.LockNone)
+		value, _, err := txn.Get(ctx, key, lock)
 		if err == nil {
 			err = fn(i, value)
 		}

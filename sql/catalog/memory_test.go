@@ -57,8 +57,8 @@ func (t *memTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte
 	return v, ok, ctx.Err()
 }
 
-func (t *memTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return GetEach(ctx, t, keys, fn)
+func (t *memTxn) GetMany(ctx context.Context, keys [][]byte, lock kv.LockStrength, fn func(int, []byte) error) error {
+	return GetEach(ctx, t, keys, lock, fn)
 }
 
 func (t *memTxn) ScanPage(_ context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {

@@ -28,7 +28,7 @@ func (t PastTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte
 }
 
 // GetMany implements Txn.
-func (t PastTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
+func (t PastTxn) GetMany(ctx context.Context, keys [][]byte, _ kv.LockStrength, fn func(int, []byte) error) error {
 	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: make([]kv.Op, len(keys))}
 	for i, key := range keys {
 		b.Ops[i] = kv.Op{Kind: kv.OpGet, Key: key}

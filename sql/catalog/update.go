@@ -63,7 +63,7 @@ func (e *SnapshotEdit) read(ctx context.Context, txn Txn, all []ID, known map[ID
 			ids, rows = append(ids, id), append(rows, DescriptorKey(id))
 		}
 	}
-	err := txn.GetMany(ctx, rows, func(i int, value []byte) error {
+	err := txn.GetMany(ctx, rows, kv.LockNone, func(i int, value []byte) error {
 		if value == nil {
 			return fmt.Errorf("catalog: descriptor %d has a version but no row", ids[i])
 		}

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/spanlitetest/suite/asttest"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
@@ -168,7 +168,7 @@ func (*memTxn) LastWrite(context.Context, []byte, uint32) (uint32, error) { retu
 func (*memTxn) XID() uint32                                               { return 3 }
 func (*memTxn) Local(_, _ []byte) bool                                    { return false }
 func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork                 { return nil }
-func (*memTxn) SharedSnapshot(_, _ []byte) (hlc.Timestamp, bool)          { return 0, false }
+func (*memTxn) MayHaveWritten(keys.Span, uint32) bool                     { return true }
 func (*memTxn) Meta() *kv.TxnMeta                                         { return &memMeta }
 func (*memTxn) Newest() txn.Snapshot                                      { return txn.Snapshot{} }
 
@@ -577,7 +577,7 @@ func (db *testDB) context(ec *expr.EvalContext) *exec.Context {
 		Remote: cmp.Or(db.scans, new(scan.RemoteScans)),
 	}
 	return new(env.NewContext(run.Statement{
-		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, memory.NewPool(1<<32).NewAccount()), WorkMem: db.work, ScanPageBytes: page,
+		Txn: t, Eval: ec, Mem: cmp.Or(db.mem, memory.NewPool(1<<32).NewAccount()), WorkMem: db.work, Portions: run.Portions{ScanPageBytes: page},
 		FastPaths: run.FastPaths{PushDown: db.scans != nil, Batches: true, BlindWrites: true, Workers: db.workers, ForceParallel: true},
 	}))
 }

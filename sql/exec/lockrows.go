@@ -58,8 +58,9 @@ func newLockRows(r *execution, in run.Operator, n *plan.PLockRows) *lockRowsOp {
 
 func (l *lockRowsOp) Open() error {
 	l.b, l.rows, l.held = nil, nil, nil
-	// A scan with SKIP LOCKED does not notice the rows that were deleted since the snapshot. REPEATABLE READ must fail at such a row.
-	missesRows := l.n.Targets[0].Wait == kv.WaitSkipLocked && l.r.Txn.Isolation() == kv.RepeatableRead
+	// A locking scan with SKIP LOCKED notices only the rows that it returns. But REPEATABLE READ must fail at a row that was deleted since
+	// the snapshot, and SERIALIZABLE must record the whole span as read. A buffered write would bring a skipped row back.
+	missesRows := l.n.Targets[0].Wait == kv.WaitSkipLocked && (l.r.Txn.Isolation() != kv.ReadCommitted || l.r.Txn.Writes() > 0)
 	if l.n.AsRead && l.wanted.All && !l.locks && !missesRows {
 		in, err := l.r.build(lockAsRead(l.n.Input, &l.n.Targets[0].RowLock))
 		if err != nil {
@@ -96,7 +97,7 @@ func lockAsRead(n plan.PhysNode, lock *plan.RowLock) plan.PhysNode {
 		return &c
 	case *plan.PTableScan:
 		c := *n
-		c.Lock, c.Unrecorded = lock, false
+		c.Lock = lock
 		return &c
 	}
 	panic(run.InternalError("rows of %T cannot be locked as they are read", n))
@@ -129,10 +130,7 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 				return nil, err
 			}
 			l.b, l.rows = b, append(l.rows[:0], expr.Selected(b.Sel, b.N)...)
-			// Unrecorded reads are not verified when the snapshot moves. The scan may have read these rows or their index entries before.
-			if !l.r.ReadsUnrecorded() {
-				l.snapshot = l.r.Txn.ReadTimestamp()
-			}
+			l.snapshot = l.r.Txn.ReadTimestamp()
 		}
 		n := int(min(int64(len(l.rows)), run.LockBatchRows, l.wanted.Certain()))
 		l.held, l.moved = l.held[:0], nil

@@ -254,7 +254,7 @@ func staleness(err error, row string, since hlc.Timestamp) string {
 	case kv.RetrySerializable:
 		return "The transaction has read " + row + ", which " + when + " since"
 	case kv.RetryLockLost:
-		return "The lock on " + row + " was lost with the leaseholder of its range, and another transaction has locked or changed it since"
+		return "The lock on " + row + " was lost with the leaseholder of its range, and the row may since have been locked or changed"
 	}
 	return "Since the transaction's snapshot was taken, " + row + " " + when
 }
@@ -306,8 +306,8 @@ func byWhom(t *TxnInfo, now time.Time) string {
 	if !t.Started.IsZero() {
 		fmt.Fprintf(&b, ", whose transaction began %s ago", now.Sub(t.Started).Round(time.Millisecond))
 	}
-	if t.Query != "" {
-		fmt.Fprintf(&b, ", in: %s", strings.TrimRight(t.Query, "; \n"))
+	if query := strings.TrimRight(t.Query, "; \n"); query != "" {
+		fmt.Fprintf(&b, ", in: %s", query)
 	}
 	return b.String()
 }

@@ -17,8 +17,6 @@ type Physical struct {
 	Root PhysNode
 	// CTEs are the WITH queries that are not inlined. Those that modify data run to completion even if their rows are not read.
 	CTEs []*PCTE
-	// SkipsLocked is true if Unrecorded is set for a scan of the plan.
-	SkipsLocked bool
 	// NoStatementTriggers is set for the changes of a subscription, which fire only the triggers for rows.
 	NoStatementTriggers bool
 
@@ -205,9 +203,6 @@ type PTableScan struct {
 	Limit int64
 	// Ordered says that an operator above relies on the order of the rows.
 	Ordered bool
-	// Unrecorded is true if the query reads a single table and locks its rows with SKIP LOCKED. At SERIALIZABLE, the commit then
-	// checks only the locked rows, and not the other rows that the scan has read.
-	Unrecorded bool
 }
 
 // SingleKey reports whether the scan reads a single key of its index.

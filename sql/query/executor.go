@@ -54,7 +54,8 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(ex.Context(params, mem), c, text), sink)
 }
 
-// RunAt is like Run for a query whose snapshot is a result of txn.Txn.Keep.
+// RunAt is like Run for a query whose snapshot is a result of txn.Txn.Keep. It uses the active snapshot instead if the plan may need
+// definitions that are newer than at.
 func (ex *Executor) RunAt(at txn.Snapshot, c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
 	t, mem := ex.state.Txn.KV, ex.state.Memory.NewAccount()
 	defer mem.Close()
@@ -164,7 +165,8 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 	st := run.Statement{
 		Txn: run.TxnOf(t), Eval: ec, Mem: mem, Virtual: catalog.VirtualEnv{Catalog: ex.state.Txn.Catalog, Settings: ec.Settings, Host: ex.views},
 		Role: ex.state.UserID, Restricted: ex.state.Limits&session.Restricted != 0, Stable: ex.state.Stable, Replica: ex.state.Vars.Planner.Replica,
-		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes, ScanPageBytes: ex.state.Vars.ScanPageBytes,
+		CatchesErrors: ex.state.Txn.CatchesErrors(), WorkMem: ex.state.Vars.WorkMemBytes,
+		Portions: run.Portions{ScanPageBytes: ex.state.Vars.ScanPageBytes, BufferKeys: int64(ex.state.Vars.WriteBufferKeys)},
 	}
 	if st.Stable {
 		st.Virtual.Hidden = ex.filledTable()
@@ -172,8 +174,7 @@ func (ex *Executor) newContext(t *txn.Txn, ec *expr.EvalContext, mem *memory.Acc
 	if ex.state.FastPaths() {
 		st.FastPaths = run.FastPaths{
 			PushDown: ex.state.Vars.PushDown, CachePostings: true, LateChecks: true, BlindWrites: true, Reuse: true,
-			BufferKeys: int64(ex.state.Vars.WriteBufferKeys),
-			Batches:    true, Workers: ex.state.Vars.ParallelWorkers, ForceParallel: ex.state.Vars.ForceParallel,
+			Batches: true, Workers: ex.state.Vars.Parallel.Workers, ForceParallel: ex.state.Vars.Parallel.Force,
 		}
 	}
 	return ex.env.NewContext(st)

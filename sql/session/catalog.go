@@ -110,12 +110,12 @@ type CatalogTxn struct{ *txn.Txn }
 
 // Get implements catalog.Txn.
 func (t CatalogTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
-	return snapshotTxn{t, t.Newest()}.Get(ctx, key, lock)
+	return snapshotTxn{t, t.At(t.Newest())}.Get(ctx, key, lock)
 }
 
 // GetMany implements catalog.Txn.
-func (t CatalogTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return snapshotTxn{t, t.Newest()}.GetMany(ctx, keys, fn)
+func (t CatalogTxn) GetMany(ctx context.Context, keys [][]byte, lock kv.LockStrength, fn func(int, []byte) error) error {
+	return snapshotTxn{t, t.At(t.Newest())}.GetMany(ctx, keys, lock, fn)
 }
 
 // LockKey locks a key without reading it.
@@ -125,7 +125,7 @@ func (t CatalogTxn) LockKey(ctx context.Context, key []byte, lock kv.LockStrengt
 
 // ScanPage implements catalog.Txn.
 func (t CatalogTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
-	return snapshotTxn{t, t.Newest()}.ScanPage(ctx, start, end, maxRows, dst)
+	return snapshotTxn{t, t.At(t.Newest())}.ScanPage(ctx, start, end, maxRows, dst)
 }
 
 // ScanChanges implements catalog.ChangeScanner. The transaction must not have written in the span.
@@ -162,12 +162,18 @@ func (t CatalogTxn) mayReplace(ctx context.Context, key []byte) error {
 func (t CatalogTxn) AtSnapshot() catalog.Txn { return t.Fixed(txn.Snapshot{}) }
 
 // Fixed returns a view of the transaction whose reads all use one snapshot.
-func (t CatalogTxn) Fixed(at txn.Snapshot) catalog.Txn { return snapshotTxn{t, at} }
+func (t CatalogTxn) Fixed(at txn.Snapshot) catalog.Txn { return snapshotTxn{t, t.At(at)} }
 
 // snapshotTxn is a CatalogTxn that reads at one snapshot.
 type snapshotTxn struct {
-	CatalogTxn
-	at txn.Snapshot
+	sessionTxn
+	view txn.View
+}
+
+// sessionTxn is the part of CatalogTxn that the readers of a snapshot use.
+type sessionTxn interface {
+	catalog.Txn
+	IsTemporary(key []byte) bool
 }
 
 // AtSnapshot implements catalog.Txn.
@@ -175,15 +181,15 @@ func (t snapshotTxn) AtSnapshot() catalog.Txn { return t }
 
 // Get implements catalog.Txn.
 func (t snapshotTxn) Get(ctx context.Context, key []byte, lock kv.LockStrength) (value []byte, ok bool, err error) {
-	return t.At(t.at).Get(ctx, key, txn.Locking{Strength: lock})
+	return t.view.Get(ctx, key, txn.Locking{Strength: lock})
 }
 
 // GetMany implements catalog.Txn.
-func (t snapshotTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return t.At(t.at).GetMany(ctx, keys, txn.Locking{}, func(i int, value []byte, _ hlc.Timestamp) error { return fn(i, value) })
+func (t snapshotTxn) GetMany(ctx context.Context, keys [][]byte, lock kv.LockStrength, fn func(int, []byte) error) error {
+	return t.view.GetMany(ctx, keys, txn.Locking{Strength: lock}, func(i int, value []byte, _ hlc.Timestamp) error { return fn(i, value) })
 }
 
 // ScanPage implements catalog.Txn.
 func (t snapshotTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) (resume []byte, err error) {
-	return t.At(t.at).Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
+	return t.view.Scan(ctx, start, end, txn.ScanOptions{MaxRows: maxRows}, dst)
 }

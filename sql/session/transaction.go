@@ -73,6 +73,8 @@ type Txn struct {
 	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	Statements int
+	// Calls counts the calls of user-defined functions.
+	Calls uint64
 	// StartedBound means that a bound query has taken its snapshot before its Execute. A restart would invalidate this snapshot.
 	StartedBound bool
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
@@ -123,6 +125,7 @@ type Savepoint struct {
 	Settings  int
 	Notices   notify.Mark
 	Journal   journal.Mark
+	Changes   stats.ChangesMark
 	// ReadOnly and Deferrable are the modes of the transaction at the savepoint. ROLLBACK TO restores them.
 	ReadOnly, Deferrable bool
 	Deferred             write.Deferred

@@ -206,7 +206,7 @@ var effective = []Variable{
 	{Name: "extra_float_digits", Kind: Integer, Context: User, Boot: "1", Min: -15, Max: 3, Category: catLocale, Desc: "Sets the number of digits displayed for floating-point values.",
 		apply: func(v *Values, s string) { v.Conversion.ExtraFloatDigits = int(atoi(s)) }},
 	{Name: "debug_parallel_query", Kind: Enum, Context: User, Boot: "off", Values: []string{"off", "on", "regress"}, Category: "Developer Options", Desc: "Forces the planner's use parallel query nodes.",
-		apply: func(v *Values, s string) { v.ForceParallel = s != "off" }},
+		apply: func(v *Values, s string) { v.Parallel.Force = s != "off" }},
 	{Name: hba.Setting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the host-based authentication rules, in the format of pg_hba.conf.",
 		parse: parseHBA},
 	{Name: hba.MapsSetting, Kind: String, Context: Sighup, Private: true, Cluster: true, Category: "Connections and Authentication / Authentication", Desc: "Sets the maps from the names in certificates and tokens to roles, in the format of pg_ident.conf.",
@@ -232,7 +232,7 @@ var effective = []Variable{
 	{Name: "max_identifier_length", Kind: Integer, Context: Internal, Boot: "63", Min: 63, Max: 63, Category: catPreset, Desc: "Shows the maximum identifier length."},
 	{Name: "max_index_keys", Kind: Integer, Context: Internal, Boot: "32", Min: 32, Max: 32, Category: catPreset, Desc: "Shows the maximum number of index keys."},
 	{Name: "max_parallel_workers_per_gather", Kind: Integer, Context: User, Boot: "2", Max: 1024, Category: "Resource Usage / Worker Processes", Desc: "Sets the maximum number of parallel processes per executor node.",
-		apply: func(v *Values, s string) { v.ParallelWorkers = min(int(atoi(s)), parallelWorkersMax) }},
+		apply: func(v *Values, s string) { v.Parallel.Workers = min(int(atoi(s)), parallelWorkersMax) }},
 	{Name: "plan_cache_mode", Kind: Enum, Context: User, Boot: "auto", Values: []string{"auto", "force_generic_plan", "force_custom_plan"}, Category: catPlans, Desc: "Controls the planner's selection of custom or generic plan.",
 		apply: func(v *Values, s string) { v.PlanCacheMode = s }},
 	{Name: "lo_compat_privileges", Kind: Bool, Context: Superuser, Boot: "off", Category: catCompat, Desc: "Enables backward compatibility mode for privilege checks on large objects.",
@@ -409,10 +409,7 @@ type Values struct {
 	NoUserCode bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
-	// ParallelWorkers is the maximum number of extra goroutines that read or sort for a statement. ForceParallel starts them even
-	// for small tables and on a busy node.
-	ParallelWorkers int
-	ForceParallel   bool
+	Parallel Parallel
 	// ScanPageBytes is the size of the first page of a scan in bytes.
 	ScanPageBytes int64
 	// WriteBufferKeys is txn.Options.BufferKeys.
@@ -426,6 +423,13 @@ type Values struct {
 	StatisticsTarget int
 	Limits           Limits
 	WorkMemBytes     int64
+}
+
+// Parallel has the settings of parallel execution. Workers is the maximum number of extra goroutines that read or sort for a statement.
+// Force starts them even for small tables and on a busy node.
+type Parallel struct {
+	Workers int
+	Force   bool
 }
 
 // KeepAlive contains the TCP keep-alive settings, by which the server detects dead clients. After Idle without data, it sends a

@@ -207,8 +207,8 @@ func (t *Table) rememberLocked(key keys.Key, h *holder, now hlc.Timestamp) {
 	}
 }
 
-// Forget says that the memory misses locks that were released up to now.
-func (t *Table) Forget(now hlc.Timestamp) {
+// NoteForgotten says that the memory misses locks that were released up to now.
+func (t *Table) NoteForgotten(now hlc.Timestamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mu.memory.Forgotten = max(t.mu.memory.Forgotten, now)

@@ -37,7 +37,7 @@ type committedIntents struct {
 	large map[kv.TxnID]*committedTxn
 }
 
-// committedTxn is a large transaction that has committed.
+// committedTxn is a transaction with hundreds of intents that has committed.
 type committedTxn struct {
 	meta *kv.TxnMeta
 	// heard is the time of the last message about the commit. Resolutions count too, because it can take long to resolve all

@@ -144,8 +144,8 @@ func mixed(b *kv.Batch) bool {
 	return false
 }
 
-// isSpilled reports whether err is a *kv.IntentError for a spilled version.
-func isSpilled(err error) bool {
+// isSpilledConflict reports whether err is a *kv.IntentError for a spilled version.
+func isSpilledConflict(err error) bool {
 	ie, ok := err.(*kv.IntentError)
 	return ok && ie.Intents[0].Holder.Spilled
 }
@@ -158,7 +158,7 @@ func (e *evaluation) conflict(ie *kv.IntentError) error {
 	}
 	// Most intents are decided in a moment, so waiting is cheaper than a push. That is not so if their writer was pushed before.
 	first := &ie.Intents[0]
-	if _, slow := e.p.progress.load()[first.Holder.ID]; isSpilled(ie) || slow && st.pushTS != 0 && st.waitingSince == 0 {
+	if _, slow := e.p.progress.load()[first.Holder.ID]; isSpilledConflict(ie) || slow && st.pushTS != 0 && st.waitingSince == 0 {
 		st.undecided = ie.Intents
 		return replica.ErrConflict
 	}
@@ -330,7 +330,7 @@ func (e *evaluation) op(i int) error {
 		return e.scan(i, o)
 	case kv.OpPut, kv.OpDelete:
 		if e.b.Txn != nil {
-			return e.putIntent(i, o)
+			return e.storeWrite(i, o)
 		}
 		return e.writeWithoutTxn(o, o.Value, o.Kind == kv.OpDelete)
 	case kv.OpIncrement:
@@ -414,7 +414,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	res, err := e.c.Get(o.Key, &e.st.get)
 	if err != nil {
 		if ie, ok := err.(*kv.IntentError); ok {
-			if !locking || isSpilled(ie) {
+			if !locking || isSpilledConflict(ie) {
 				e.st.pushTS = e.outOfTheWay()
 			} else if e.b.Wait == kv.WaitSkipLocked {
 				e.p.suspectIntent(ie.Intents[0])

@@ -13,9 +13,9 @@ import (
 
 var errOnePhaseOps = errors.New("participant: a one-phase commit holds only puts and deletes")
 
-// putIntent evaluates an OpPut or OpDelete of a transaction that the same batch does not commit. The intent or spilled version is
+// storeWrite evaluates an OpPut or OpDelete of a transaction that the same batch does not commit. The intent or spilled version is
 // above all reads that were served and above the newest version. Txn.WriteTS moves to this timestamp too.
-func (e *evaluation) putIntent(i int, o *kv.Op) (err error) {
+func (e *evaluation) storeWrite(i int, o *kv.Op) (err error) {
 	t, lock := e.b.Txn, &e.st.locks[i]
 	if !e.alive {
 		if err := e.p.checkAlive(t); err != nil {
@@ -105,7 +105,7 @@ func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {
 	case err != nil:
 		return err
 	case o.Lock != kv.LockNone && n.TS > o.TS && !invariant.Mutated(invariant.ForgetLocks):
-		return lockLost(o.Key, n.TS)
+		return e.changedUnderLock(o.Key, o.Seq, n.TS)
 	case o.Lock == kv.LockNone && changedSince(n, t.ReadTS):
 		return e.tooOld(o.Key, n.TS)
 	}

@@ -23,8 +23,8 @@ func (st *request) dropLargePage() {
 
 // lockingScan locks each row before it returns it, and reads the newest versions.
 //
-// With SKIP LOCKED, only the returned rows count as read. Skipped rows and the gaps between rows do not. Otherwise, workers of a
-// job queue at SERIALIZABLE would conflict because of jobs that other workers have taken.
+// With SKIP LOCKED, only the returned rows count as read. Skipped rows and the gaps between rows do not. So SQL uses such a scan
+// only at READ COMMITTED.
 func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	o.Until = e.p.guarantee(e.b.Txn.ID, e.req.Lease.Until)
 	skip := e.b.Wait == kv.WaitSkipLocked
@@ -46,7 +46,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 			}
 		}
 		resume, err := e.c.Scan(start, end, s, page)
-		if isSpilled(err) {
+		if isSpilledConflict(err) {
 			e.st.pushTS = e.outOfTheWay()
 		}
 		if err != nil {

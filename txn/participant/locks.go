@@ -153,7 +153,19 @@ func (e *evaluation) unchanged(l *kv.LockedKey) error {
 			return err
 		}
 	}
-	return lockLost(l.Key, since)
+	return e.changedUnderLock(l.Key, l.Seq, since)
+}
+
+// changedUnderLock returns the error for a key whose newest version, at since, is newer than the one that was read under its lock. There is no
+// error if the transaction has spilled a write of the key from before seq. The lock has then read that write, which has no timestamp, and the
+// spilled version has kept other writers away.
+func (e *evaluation) changedUnderLock(key keys.Key, seq uint32, since hlc.Timestamp) error {
+	l, err := e.c.SpilledLock(key, kv.TxnID{})
+	earlier := func(s uint32) bool { return s != 0 && s <= seq && !e.b.Txn.Ignored(s) }
+	if err != nil || l.Txn != nil && l.Txn.ID == e.b.Txn.ID && slices.ContainsFunc(l.Seqs[:], earlier) {
+		return err
+	}
+	return lockLost(key, since)
 }
 
 // verifyLocks verifies the locks in this range on which a commit relies.

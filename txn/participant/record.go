@@ -339,10 +339,13 @@ func (e *evaluation) pushAbove(o *kv.Op, id kv.TxnID) {
 }
 
 // mayMove reports whether the pusher may move the commit of t. A SERIALIZABLE transaction must verify its reads after each move, so
-// a stream of readers could keep it from ever committing. While it commits, only older transactions may therefore move it. A
-// transaction with intents is always committing.
+// a stream of readers could keep it from ever committing. While it commits, others must therefore wait. Older transactions are exempt if t
+// might wait for them in turn.
+//
+// A transaction with intents is always committing. One that has spilled has all its locks, so it waits only for SERIALIZABLE commits.
 func (e *evaluation) mayMove(t *kv.TxnMeta) bool {
-	if pusher := e.b.Txn; t.Isolation != kv.Serializable || pusher == nil || pusher.StartTS < t.StartTS {
+	pusher := e.b.Txn
+	if t.Isolation != kv.Serializable || pusher == nil || pusher.StartTS < t.StartTS && (!t.Spilled || pusher.Isolation == kv.Serializable) {
 		return true
 	}
 	key := e.committingKey(t.ID)

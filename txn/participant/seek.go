@@ -6,16 +6,9 @@ import (
 	"github.com/spanlite/spanlite/kv/mvcc"
 )
 
-// seeker is a kv.RowFilter that chooses which parts of a span to read. The whole span up to resume counts as read.
-type seeker interface {
-	// Seek appends a page of the span to out. read appends at most the given number of rows of a part. Both have the limits and the
-	// resume key of mvcc.Cursor.Scan.
-	Seek(span keys.Span, maxRows, maxBytes int64, read func(keys.Span, int64, *kv.Rows) (keys.Key, error), out *kv.Rows) (resume keys.Key, err error)
-}
-
 // scanOrSeek reads a page of a scan without locks.
 func (e *evaluation) scanOrSeek(o *kv.Op, s *mvcc.ScanOptions) (resume keys.Key, err error) {
-	f, seeks := s.Filter.(seeker)
+	f, seeks := s.Filter.(kv.SeekFilter)
 	if !seeks {
 		return e.c.Scan(o.Key, o.EndKey, s, o.Rows)
 	}

@@ -73,7 +73,7 @@ func (e *evaluation) decideSpill(t *kv.TxnMeta, status kv.TxnStatus) {
 	if status == kv.TxnCommitted {
 		outcome.WriteTS, outcome.IgnoredSeqs = t.WriteTS, slices.Clone(t.IgnoredSeqs)
 		e.p.r.WrittenBefore(t.WriteTS)
-		e.p.locks.Forget(e.req.Now) // the table has never seen most of the locks
+		e.p.locks.NoteForgotten(e.req.Now) // the table has never seen most of the locks
 		for _, span := range e.req.Spills.Get(t.ID).Spans {
 			e.inOrder(span.Start, t.WriteTS, t.ID)
 		}
@@ -117,6 +117,7 @@ func (p *Participant) releaseSpilled(b *kv.Batch) {
 
 // passSpilledLock precedes each lock and each write. It reports whether the spilled versions of other transactions let the operation o
 // use key. Otherwise it adds their lock to the lock table, and the request to its queue. The errors are those of locktable.Acquire.
+// If the holder has just ended, it returns false without queueing, and the request starts again.
 func (p *Participant) passSpilledLock(req *replica.Request, c *mvcc.Cursor, o *kv.Op, key keys.Key, wait kv.WaitPolicy) (free bool, err error) {
 	if len(req.Spills.Pending()) == 0 || invariant.Mutated(invariant.IgnoreSpilledLocks) {
 		return true, nil

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestKillDuringLoad kills all nodes after they have ingested the intents of a large INSERT, and again just after a
+// TestKillDuringLoad kills all nodes after they have ingested the spills of a large INSERT, and again just after a
 // commit. The ingested tables survive a crash, but earlier commands do not. Afterwards, the replicas must be equal and have
 // exactly the committed rows.
 func TestKillDuringLoad(t *testing.T) {

@@ -8,21 +8,6 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
-// TestSkipLockedLoadsOldValues lets the lock on the first job move the snapshot, before the scan has loaded the values of the last jobs.
-func TestSkipLockedLoadsOldValues(t *testing.T) {
-	Simulate(t, func(t *testing.T) {
-		c := cluster.Start(t, cluster.Options{Nodes: 1})
-		worker, other := connect(t, c, 1), connect(t, c, 1)
-		exec(t, other, `CREATE TABLE job (id int PRIMARY KEY, n int, body text);
-			INSERT INTO job SELECT g, 0, repeat('x', 300000) FROM generate_series(1, 20) g`)
-		exec(t, worker, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM job WHERE id = 0")
-		exec(t, other, "UPDATE job SET n = 1 WHERE id = 1; UPDATE job SET body = repeat('y', 5000) WHERE id = 19; DELETE FROM job WHERE id = 20")
-		got := exec(t, worker, "SELECT count(*), min(length(body)) FROM (SELECT body FROM job WHERE n < 5 FOR UPDATE SKIP LOCKED) s")
-		assert.Equal(t, [][]string{{"19", "5000"}}, got)
-		exec(t, worker, "COMMIT")
-	})
-}
-
 // TestSmallUpdatesMoveNoLargeValues counts the large values that an update reads in a table with a trigger and a slot.
 func TestSmallUpdatesMoveNoLargeValues(t *testing.T) {
 	Simulate(t, func(t *testing.T) {

@@ -71,10 +71,12 @@ func TestSpilledLocks(t *testing.T) {
 			{update, "SELECT FROM t WHERE id = 1 FOR SHARE NOWAIT", "", "55P03"},
 			{update, "SELECT FROM t FOR UPDATE SKIP LOCKED", "", "SELECT 0"},
 			{update, "SELECT FROM t FOR KEY SHARE SKIP LOCKED", "", "SELECT 1000"},
+			{"SELECT FROM t WHERE id = 1 FOR KEY SHARE", "UPDATE t SET v = 3 WHERE id = 1; SELECT FROM t FOR UPDATE SKIP LOCKED", "", "SELECT 999"},
 			{update, "UPDATE t SET v = 3 WHERE id = 1 AND v = 1", "ROLLBACK TO s", "UPDATE 1"},
 			{update + "ROLLBACK TO s", "SELECT FROM t FOR UPDATE NOWAIT", "", "SELECT 1000"},
 			{"SELECT FROM t FOR SHARE; SAVEPOINT u; DELETE FROM t; ROLLBACK TO u", "SELECT FROM t FOR SHARE", "", "SELECT 1000"},
 			{"SELECT FROM t FOR SHARE; SAVEPOINT u; DELETE FROM t; ROLLBACK TO u", update, "ROLLBACK", "UPDATE 1000"},
+			{insert + "ROLLBACK TO s", "TRUNCATE t CASCADE", "", "TRUNCATE TABLE"},
 			{"DELETE FROM t", "INSERT INTO child VALUES (1)", "ROLLBACK TO s", "INSERT 0 1"},
 			{insert, update, "", "UPDATE 1000"},
 			{insert, "INSERT INTO child VALUES (1001)", "", "23503"},
@@ -112,5 +114,63 @@ func TestUniqueIndexInBatches(t *testing.T) {
 			_, err := s.Exec(t.Context(), "CREATE UNIQUE INDEX CONCURRENTLY ON t ((id > 0)) WHERE id IN ("+rows+")")
 			require.Equal(t, "23505", SQLState(err))
 		}
+	})
+}
+
+// TestLocksOfSpilledRowsMove moves the lease while a transaction has locks on rows that it has spilled before.
+func TestLocksOfSpilledRowsMove(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, writer, _, id := startSpilling(t)
+		for i, rest := range []string{"UPDATE t SET v = 3", "SELECT", "DELETE FROM t"} {
+			exec(t, writer, "BEGIN; UPDATE t SET v = 2; SELECT FROM t FOR UPDATE")
+			moveLease(t, c, id, 1+(i+1)%3)
+			exec(t, writer, rest+"; COMMIT")
+		}
+	})
+}
+
+// TestCascadeAfterSpill checks that the actions of a foreign key still share their round trips.
+func TestCascadeAfterSpill(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, writer, _, id := startSpilling(t)
+		exec(t, writer, `DROP TABLE child; CREATE TABLE child (id int REFERENCES t ON DELETE CASCADE); CREATE INDEX ON child (id);
+			INSERT INTO child SELECT generate_series(1, 1000, 10); SET spanlite.write_buffer_keys = 500`)
+		separate(c, func(int, int) time.Duration { return time.Millisecond })
+		moveLease(t, c, id, 3)
+		moveLease(t, c, splitBefore(t, c, "child"), 3)
+		require.Less(t, durationOf(t, writer, "DELETE FROM t"), 300*time.Millisecond, "virtual time")
+		require.Empty(t, exec(t, writer, "SELECT id FROM child"))
+	})
+}
+
+func TestSizeAfterRollbackTo(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		_, s, _, _ := startSpilling(t)
+		exec(t, s, "ANALYZE t")
+		for i, undone := range []string{"DELETE FROM t", "TRUNCATE t CASCADE", "INSERT INTO t VALUES (0)"} {
+			exec(t, s, fmt.Sprintf("BEGIN; DELETE FROM t WHERE id = %d; SAVEPOINT s; %s; ROLLBACK TO s; COMMIT", i+1, undone))
+			require.Equal(t, fmt.Sprintf("[[%d]]", 999-i), fmt.Sprint(exec(t, s, "SELECT n_live_tup FROM pg_stat_user_tables WHERE relname = 't'")))
+		}
+	})
+}
+
+// TestSerializableCommitBesideOldReader has a reader whose transaction is older than the writer's, but whose snapshots are always new.
+func TestSerializableCommitBesideOldReader(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, writer, reader, id := startSpilling(t)
+		splitBefore(t, c, "child")
+		separate(c, func(int, int) time.Duration { return 5 * time.Millisecond })
+		moveLease(t, c, id, 2)
+		exec(t, reader, "BEGIN; SELECT FROM t")
+		exec(t, writer, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM child; UPDATE t SET v = 2")
+		committed := make(chan error, 1)
+		go func() {
+			_, err := writer.Exec(t.Context(), "COMMIT")
+			committed <- err
+		}()
+		for len(committed) == 0 {
+			exec(t, reader, "SELECT v, pg_sleep(0.001) FROM t WHERE id = 1")
+		}
+		require.NoError(t, <-committed)
 	})
 }

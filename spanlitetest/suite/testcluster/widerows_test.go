@@ -68,9 +68,9 @@ func TestWideRowsByKey(t *testing.T) {
 	})
 }
 
-// TestSkipLockedAfterSnapshotMoves takes jobs from a queue at SERIALIZABLE. The lock on the first job moves the snapshot, after the
-// scan has read later jobs or their index entries. Another transaction has finished one of these jobs, so it must not be returned.
-func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
+// TestSkipLockedAfterChanges takes jobs from a queue at SERIALIZABLE. Another transaction has changed the first job since the
+// snapshot, and has finished the last one. The worker must fail, as in PostgreSQL.
+func TestSkipLockedAfterChanges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
 		worker, other := connect(t, c, 1), connect(t, c, 1)
@@ -86,8 +86,8 @@ func TestSkipLockedAfterSnapshotMoves(t *testing.T) {
 			exec(t, other, fmt.Sprintf("INSERT INTO job SELECT g, 'new', 0, repeat('x', %d) FROM generate_series(1, %d) g", q.rowBytes, q.rows))
 			exec(t, worker, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM job WHERE id = 0")
 			exec(t, other, fmt.Sprintf("UPDATE job SET n = 1 WHERE id = 1; UPDATE job SET state = 'done' WHERE id = %d", q.rows))
-			got := exec(t, worker, "SELECT count(*), sum(n) FROM (SELECT n FROM job WHERE state = 'new' FOR UPDATE SKIP LOCKED) s")
-			assert.Equal(t, [][]string{{fmt.Sprint(q.rows - 1), "1"}}, got, q.name)
+			_, err := worker.Exec(t.Context(), "SELECT count(*), sum(n) FROM (SELECT n FROM job WHERE state = 'new' FOR UPDATE SKIP LOCKED) s")
+			assert.Equal(t, "40001", SQLState(err), q.name)
 			exec(t, worker, "COMMIT")
 			exec(t, other, "DROP TABLE job")
 		}

@@ -244,6 +244,6 @@ func apply(data, writes map[string][]byte) {
 }
 
 // GetMany implements catalog.Txn.
-func (t *Txn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return catalog.GetEach(ctx, t, keys, fn)
+func (t *Txn) GetMany(ctx context.Context, keys [][]byte, lock kv.LockStrength, fn func(int, []byte) error) error {
+	return catalog.GetEach(ctx, t, keys, lock, fn)
 }

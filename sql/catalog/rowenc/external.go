@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -186,7 +187,7 @@ func (c *Codec) LoadRow(ctx context.Context, txn catalog.Txn, row types.Row) err
 		for i, e := range refs {
 			ks[i] = e.Key
 		}
-		return txn.GetMany(ctx, ks, func(i int, value []byte) error { return f(i, slices.Clone(value)) })
+		return txn.GetMany(ctx, ks, kv.LockNone, func(i int, value []byte) error { return f(i, slices.Clone(value)) })
 	})
 	if missing != nil && err == nil {
 		return ErrDamaged(missing)

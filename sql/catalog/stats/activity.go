@@ -1,6 +1,7 @@
 package stats
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -106,9 +107,29 @@ type scans struct {
 type tableChanges struct {
 	id                         catalog.ID
 	inserted, updated, deleted int64
-	// emptied is true if the transaction has replaced the data of the table. discarded is its own growth of the table until then.
+	// emptied is true if the transaction has replaced the data of the table. discarded is the part of inserted - deleted that this
+	// or a rollback to a savepoint has undone.
 	emptied   bool
 	discarded int64
+}
+
+func (t *tableChanges) growth() int64 { return t.inserted - t.deleted - t.discarded }
+
+// ChangesMark is the state of Changes at a savepoint.
+type ChangesMark []tableChanges
+
+// Mark returns the argument for RollbackTo.
+func (c *Changes) Mark() ChangesMark { return slices.Clone(c.tables) }
+
+// RollbackTo restores the sizes of the tables. The undone rows still count as inserted, updated or deleted, as in PostgreSQL.
+func (c *Changes) RollbackTo(mark ChangesMark) {
+	for i := range c.tables {
+		t, was := &c.tables[i], tableChanges{}
+		if i < len(mark) {
+			was = mark[i]
+		}
+		t.emptied, t.discarded = was.emptied, t.inserted-t.deleted-was.growth()
+	}
 }
 
 func (c *Changes) of(id catalog.ID) *tableChanges {
@@ -218,7 +239,7 @@ func (c *Cache) Record(changes *Changes, committed bool, db *DatabaseActivity) {
 			_, removed = e.rows()
 		}
 		e.changed.Add(t.inserted + t.updated + t.deleted + removed)
-		if grown := t.inserted - t.deleted - t.discarded - removed; grown != 0 {
+		if grown := t.growth() - removed; grown != 0 {
 			e.grown.Add(grown)
 			c.resized(e)
 		}

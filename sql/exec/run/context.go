@@ -36,10 +36,17 @@ type Statement struct {
 	// Replica says that session_replication_role is replica. Ordinary triggers do not fire, and foreign keys are not checked.
 	Replica bool
 	// WorkMem is the number of bytes that an operator may hold before it uses temporary files. 0 means 64 MB.
-	WorkMem int64
+	WorkMem  int64
+	Portions Portions
+	FastPaths
+}
+
+// Portions says how much a statement reads and writes at a time.
+type Portions struct {
 	// ScanPageBytes is the maximum size of the first page of a scan. 0 means 64 kB.
 	ScanPageBytes int64
-	FastPaths
+	// BufferKeys is txn.Options.BufferKeys. With FastPaths.LateChecks, it says from which size on a statement uses bulk writes.
+	BufferKeys int64
 }
 
 // FastPaths selects optimisations of the executor. They never change a result. The zero value turns all of them off.
@@ -51,8 +58,6 @@ type FastPaths struct {
 	// LateChecks lets an INSERT or a large COPY check its unique keys after it has written them.
 	// It also lets a large UPDATE or DELETE spill in the background, and an UPDATE follow an undecided commit (txn.Locking.Early).
 	LateChecks bool
-	// BufferKeys is txn.Options.BufferKeys. With LateChecks, it says from which size on a statement uses bulk writes.
-	BufferKeys int64
 	// BlindWrites lets a commit write index entries without reading their keys (txn.Write.Blind).
 	BlindWrites bool
 	// Reuse lets an execution take the operators of an earlier one (exec.Cursor.Recycle).

@@ -52,8 +52,6 @@ type Decoder struct {
 	Unread, Opaque []bool
 	// zeros is the content of all opaque values.
 	zeros []byte
-	// ReadAt is the timestamp of the rows if their read is unrecorded, and otherwise 0. The snapshot can move past changes of such rows.
-	ReadAt hlc.Timestamp
 	// external is the size of the wanted external values of the batch. Each batch costs a round trip for them. So it may exceed
 	// BatchBytes by spare, if there is plenty of memory.
 	external, spare int
@@ -262,7 +260,7 @@ func (d *Decoder) loadColumn(r *State, i int, v *types.Vec) (err error) {
 			values[j] = types.NewBytesOf(v.T.Family, d.zeros[:size])
 		}
 	}
-	if err := r.loadValuesAt(d.ReadAt, values, All); err != nil {
+	if err := r.LoadValues(values, All); err != nil {
 		return err
 	}
 	d.spare = int(min(2*BatchBytes, r.Mem.Available()/24))

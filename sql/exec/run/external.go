@@ -5,7 +5,6 @@ import (
 	"cmp"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -21,11 +20,6 @@ func All(int) bool { return true }
 // Most rows come from the snapshot of the query. The others come from locking reads and from the checks of constraints, which see the
 // newest versions. So LoadValues tries both.
 func (r *State) LoadValues(values []types.Datum, wanted func(i int) bool) error {
-	return r.loadValuesAt(0, values, wanted)
-}
-
-// loadValuesAt is like LoadValues. readAt is as in Decoder.
-func (r *State) loadValuesAt(readAt hlc.Timestamp, values []types.Datum, wanted func(i int) bool) error {
 	var size int64
 	for i, d := range values {
 		if d.IsExternal() && wanted(i) {
@@ -38,11 +32,7 @@ func (r *State) loadValuesAt(readAt hlc.Timestamp, values []types.Datum, wanted 
 	if err := r.Eval.Meter.Room(size); err != nil {
 		return err
 	}
-	t := r.AtSnapshot()
-	if readAt != 0 {
-		t.At = t.At.Earlier(readAt)
-	}
-	missing, err := r.loadFrom(t, values, wanted)
+	missing, err := r.loadFrom(r.AtSnapshot(), values, wanted)
 	if missing == nil || err != nil {
 		return err
 	}

@@ -24,8 +24,10 @@ const (
 )
 
 // FirstPageBytes and FullPageBytes return these sizes as the session's settings scale them.
-func (r *State) FirstPageBytes() int64 { return cmp.Or(max(r.ScanPageBytes, 0), pageBytesFirst) }
-func (r *State) FullPageBytes() int64  { return r.FirstPageBytes() * (PageBytesMax / pageBytesFirst) }
+func (r *State) FirstPageBytes() int64 {
+	return cmp.Or(max(r.Portions.ScanPageBytes, 0), pageBytesFirst)
+}
+func (r *State) FullPageBytes() int64 { return r.FirstPageBytes() * (PageBytesMax / pageBytesFirst) }
 
 // pages holds the buffers of finished scans for reuse, because they are large. partPages holds the smaller ones of look-ups.
 var (

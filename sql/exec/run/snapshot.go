@@ -22,7 +22,7 @@ import (
 // AtSnapshot returns the transaction at the snapshot of the execution.
 func (r *State) AtSnapshot() Txn {
 	t := r.WithWrites()
-	t.At.Writes, t.At.Unrecorded = r.mark, r.Unrecorded
+	t.At.Writes = r.mark
 	if r.Cache != nil {
 		t.From = r.Cache
 	}

@@ -19,8 +19,6 @@ type State struct {
 	Plan *plan.Physical
 	// Stats holds the statistics of each node if Analyze is set.
 	Stats []NodeStats
-	// Unrecorded is set while a scan below SKIP LOCKED reads a page (ReadsUnrecorded).
-	Unrecorded bool
 	// Cache has the reads of dry runs. It is nil before the first one.
 	Cache *ReadCache
 	// Returned is the number of batches that the cursor has returned.

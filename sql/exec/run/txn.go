@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -32,7 +33,7 @@ type Snapshots interface {
 	LeaveCall(outer txn.Depth)
 	Local(start, end []byte) bool
 	Fork(at txn.Snapshot, start, end []byte) txn.Fork
-	SharedSnapshot(start, end []byte) (ts hlc.Timestamp, ok bool)
+	MayHaveWritten(span keys.Span, seq uint32) bool
 }
 
 // Writer takes the writes of a transaction.
@@ -71,12 +72,6 @@ func (r *State) NestAtNewest(f func() error) error {
 	defer func(outer txn.View) { r.nested = outer }(r.nested)
 	r.nested = r.WithWrites().AtNewest().View
 	return f()
-}
-
-// ReadsUnrecorded reports whether scans below SKIP LOCKED must not be recorded as reads of the transaction. Otherwise the workers of a
-// job queue would conflict at SERIALIZABLE, because each reads the jobs that others have taken.
-func (r *State) ReadsUnrecorded() bool {
-	return r.Plan.SkipsLocked && r.Txn.Isolation() == kv.Serializable
 }
 
 // LockingRead returns the lock of a read that finds and locks rows in one request. It does not lock absent keys.

@@ -75,10 +75,10 @@ type piece struct {
 	ok      bool
 }
 
-// open makes p read from in. unrecorded means that reads are not recorded, so the scan must be serial.
-func (p *parallelScan) open(in *spanSource, unrecorded bool) {
+// open makes p read from in.
+func (p *parallelScan) open(in *spanSource) {
 	n := in.n
-	*p = parallelScan{r: in.r, in: in, push: in.push, batches: in.r.Returned, serial: unrecorded || n.Reverse || n.Limit > 0 || n.Lock != nil}
+	*p = parallelScan{r: in.r, in: in, push: in.push, batches: in.r.Returned, serial: n.Reverse || n.Limit > 0 || n.Lock != nil}
 }
 
 func (p *parallelScan) Next() (run.Page, error) {

@@ -28,8 +28,6 @@ type rowFetcher struct {
 	in   *search.FoundKeys
 	push *scanPushdown
 	lock txn.Locking
-	// serial is set if no part may have a task.
-	serial bool
 	pager  run.KeyPager
 	page   run.PageBuffer
 
@@ -147,7 +145,7 @@ func (f *rowFetcher) queueParts() error {
 
 // queueLenMax returns the number of parts that the queue should have. Only the parts after the first get tasks.
 func (f *rowFetcher) queueLenMax() int {
-	if f.lock.Strength != kv.LockNone || f.serial || !f.r.MayForkAnywhere() || !f.r.MayGetWorker() {
+	if f.lock.Strength != kv.LockNone || !f.r.MayForkAnywhere() || !f.r.MayGetWorker() {
 		return 1
 	}
 	n := min(1+f.taken, 2*(f.r.Workers+1))

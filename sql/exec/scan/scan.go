@@ -49,8 +49,6 @@ type scanOp struct {
 	lock   txn.Locking
 	// onlyFirst is run.Demand.OnlyFirst.
 	onlyFirst bool
-	// unrecorded is set if reads are not recorded until the rows are locked (see ReadsUnrecorded).
-	unrecorded bool
 	// results is the batch that readResult reuses.
 	results *types.Batch
 	// push is also set by the aggregation, hash join or sort above the scan.
@@ -141,14 +139,10 @@ func New(r *State, n *plan.PTableScan) run.Operator {
 // Open starts a run of the scan. A join or a subquery may call it again for each outer row, without Close.
 func (s *scanOp) Open() error {
 	s.stop()
-	if !s.planned.Unrecorded {
-		if err := s.rescans.Open(s.r, s.planned); s.rescans.Active || err != nil {
-			return err
-		}
+	if err := s.rescans.Open(s.r, s.planned); s.rescans.Active || err != nil {
+		return err
 	}
-	s.counts.opened = true
-	s.unrecorded = s.planned.Unrecorded && s.r.ReadsUnrecorded()
-	s.actual, s.dec.ReadAt = s.planned, 0
+	s.counts.opened, s.actual = true, s.planned
 	switch {
 	case s.actual.Index.Inverted():
 		return s.openSearch()
@@ -180,7 +174,7 @@ func (s *scanOp) openSearch() error {
 	default:
 		s.readTable()
 		s.push.open(s.r, s.actual, !s.dec.WantsExcerpts && pushable(s.actual, false))
-		s.fetcher = rowFetcher{r: s.r, in: &s.found, push: &s.push, lock: s.lock, serial: s.unrecorded, size: run.PartKeys}
+		s.fetcher = rowFetcher{r: s.r, in: &s.found, push: &s.push, lock: s.lock, size: run.PartKeys}
 		s.source = &s.fetcher
 	}
 	return nil
@@ -230,7 +224,7 @@ func (s *scanOp) openSpans() error {
 		s.points.open(s.r, spans, s.lock)
 		s.source = &s.points
 	default:
-		s.parallel.open(&s.spans, s.unrecorded)
+		s.parallel.open(&s.spans)
 		s.source = &s.parallel
 	}
 	if !s.actual.Covering {
@@ -297,7 +291,7 @@ func (s *scanOp) Accept(h run.Hint) bool {
 	// A further condition would make the row count of EXPLAIN ANALYZE depend on the load of the node.
 	filters := pushes && s.planned.Limit == 0 && !s.r.Analyze
 	switch {
-	case h.Skip > 0 && len(s.actual.Filter) == 0 && s.actual.Lock == nil && !s.unrecorded && !s.searches():
+	case h.Skip > 0 && len(s.actual.Filter) == 0 && s.actual.Lock == nil && !s.searches():
 		s.counts.skip = h.Skip
 	case h.Groups != nil && s.r.PushDown:
 		s.push.agg = h.Groups
@@ -404,10 +398,6 @@ func (s *scanOp) fill() (result []byte, err error) {
 
 // nextPage sets s.page to the next page of the source, or to nil at the end.
 func (s *scanOp) nextPage() error {
-	if s.unrecorded {
-		s.r.Unrecorded = true
-		defer func() { s.r.Unrecorded, s.dec.ReadAt = false, s.r.Txn.ReadTimestamp() }()
-	}
 	s.page, s.pos = nil, 0
 	page, err := s.source.Next()
 	if page.Rows == nil || err != nil {

@@ -130,7 +130,7 @@ func (f seekFilter) Clone() kv.RowFilter    { return f }
 // Next fails, because the leaseholder must call Seek instead.
 func (f seekFilter) Next(keys.Key, []byte, *kv.Rows) (bool, error) { return false, run.ErrMalformed }
 
-// Seek implements the interface seeker of txn/participant.
+// Seek implements kv.SeekFilter.
 func (f seekFilter) Seek(
 	span keys.Span, maxRows, maxBytes int64, read func(keys.Span, int64, *kv.Rows) (keys.Key, error), out *kv.Rows,
 ) (resume keys.Key, err error) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/search/postings"
 	"github.com/spanlite/spanlite/txn"
@@ -38,7 +39,9 @@ type listCopy struct {
 // sharedSnapshot returns the timestamp of the list's reads. It returns 0 if the list cannot be exchanged with the cache.
 func (l *entryList) sharedSnapshot() hlc.Timestamp {
 	if l.span == nil && l.r.CachePostings {
-		if ts, ok := l.r.AtSnapshot().SharedSnapshot(l.Start, l.End); ok {
+		// The read prevents new versions below ts. But the transaction itself can still write in the span and commit at ts. So an
+		// update of the entry needs the changes since ts.Prev().
+		if ts := l.r.Txn.Meta().ReadTS; !l.r.Txn.MayHaveWritten(keys.Span{Start: l.Start, End: l.End}, 0) {
 			return ts
 		}
 	}

@@ -123,7 +123,7 @@ func (s *FoundKeys) openFinder(search inverted.Search, words []inverted.Search) 
 	for _, l := range f.lists {
 		l.bytesMax = min(max(run.PageBytesMax/int64(len(f.lists)), listPageMin), listPageMax)
 		l.bytes = min(listPageFirst, l.bytesMax)
-		if first := s.r.ScanPageBytes; first > 0 {
+		if first := s.r.Portions.ScanPageBytes; first > 0 {
 			l.bytes, l.bytesMax = min(l.bytes, first), min(l.bytesMax, s.r.FullPageBytes())
 		}
 	}

@@ -32,9 +32,10 @@ type referencePage struct {
 	// asked is set once an action has considered reading this page in advance. span is empty if it has not, or if the page is used up.
 	asked bool
 	span  keys.Span
-	// rowKeys are the keys of the rows as of readAt. resume is the start of the next page, or nil.
+	// rowKeys are the keys of the rows as of readAt and the sequence number seq. resume is the start of the next page, or nil.
 	rowKeys [][]byte
 	readAt  hlc.Timestamp
+	seq     uint32
 	resume  []byte
 }
 
@@ -74,12 +75,7 @@ func (q *constraintQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey
 	}
 	page := b.pages[b.at]
 	b.pages[b.at] = referencePage{asked: true, readAt: page.readAt}
-	return page, bytes.Equal(page.span.Start, prefix) && q.unwritten(page.span), nil
-}
-
-func (q *constraintQueue) unwritten(s keys.Span) bool {
-	_, ok := q.r.WithWrites().SharedSnapshot(s.Start, s.End)
-	return ok
+	return page, bytes.Equal(page.span.Start, prefix) && !q.r.WithWrites().MayHaveWritten(page.span, page.seq), nil
 }
 
 // searchAhead reads the first pages of the running action and of those like it, if there are any.
@@ -100,6 +96,7 @@ func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignK
 		size = 1
 	}
 	var pages []*referencePage
+	seq := q.r.Txn.Meta().Seq
 	for i := b.at; i < len(b.actions); i++ {
 		if !b.like(i) {
 			continue
@@ -111,8 +108,8 @@ func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignK
 			continue
 		}
 		index, prefix := q.indexFor(a.w.Table, child, fk, values)
-		if span := (keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}); index == x && q.unwritten(span) {
-			b.pages[i].span, pages = span, append(pages, &b.pages[i])
+		if span := (keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}); index == x && !q.r.WithWrites().MayHaveWritten(span, seq) {
+			b.pages[i].span, b.pages[i].seq, pages = span, seq, append(pages, &b.pages[i])
 		}
 	}
 	slices.SortFunc(pages, func(a, b *referencePage) int { return bytes.Compare(a.span.Start, b.span.Start) })

@@ -109,7 +109,7 @@ func (o *modifyOp) changeRows() error {
 				return err
 			}
 		}
-		if !o.root.w.bulk && o.affected()*keysPerRow >= o.r.BufferKeys && o.batches && o.r.LateChecks && !o.r.Hide {
+		if !o.root.w.bulk && o.affected()*keysPerRow >= o.r.Portions.BufferKeys && o.batches && o.r.LateChecks && !o.r.Hide {
 			o.setBulk(true)
 		}
 		if _, err := o.applyEvent(o.event, c, c.from.set); err != nil {

@@ -63,7 +63,7 @@ func (o *insertOp) maybeCheckBySpill() {
 	if r.Load != nil {
 		rows += r.Load.inserted
 	}
-	if r.LateChecks && rows >= r.BufferKeys && o.n.Conflict == nil && !r.Hide && !r.Plan.CallsMayWrite && !o.anyTable(hasTriggers) {
+	if r.LateChecks && rows >= r.Portions.BufferKeys && o.n.Conflict == nil && !r.Hide && !r.Plan.CallsMayWrite && !o.anyTable(hasTriggers) {
 		r.keyCheck = checkBySpill
 		if r.Load != nil {
 			r.Load.checksLate = true

@@ -46,11 +46,6 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 	node.Recheck = o.partitionRow(o.plan(o.passOn(r.query, r.kept), &request{cols: sub.cols}), o.passAll(in.cols()), false).node
 	if scans := scansOf(in.node); single && scans != nil {
 		node.AsRead = !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) })
-		if n.Targets[0].Wait == kv.WaitSkipLocked {
-			for _, s := range scans {
-				s.Unrecorded, o.skipsLocked = true, true
-			}
-		}
 	}
 	b := in.base()
 	node.PhysBase = o.baseOf(in.cols(), b.Rows, b.Startup, b.Total+b.Rows*costLookup)

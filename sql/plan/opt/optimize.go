@@ -58,8 +58,6 @@ type optimizer struct {
 	// cteList has the values of ctes in the order of their definition or first use.
 	cteList []*plan.PCTE
 	cteRows map[int]float64
-	// skipsLocked is the value for plan.Physical.SkipsLocked.
-	skipsLocked bool
 	// singles counts the FROM items that singleRows has replaced by a CTE with a single row. Their IDs are -1, -2, ....
 	singles int
 	// keyColumns has the columns for merge join keys that are expressions. The input is sorted by these columns.
@@ -134,7 +132,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 		}
 		p.Root = o.arrange(ph, l.OutCols).node
 	}
-	p.CTEs, p.SkipsLocked = o.cteList, o.skipsLocked
+	p.CTEs = o.cteList
 	o.number(p)
 	if !p.CallsMayWrite && !p.Traits.Any(expr.ReadsSnapshot) {
 		o.writeInPlace(p.Root)

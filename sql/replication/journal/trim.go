@@ -16,7 +16,7 @@ import (
 // a later timestamp than the tombstone.
 const trimAge = time.Minute
 
-// Trim deletes the old records of all databases. It leaves those of a database alone while an open transaction has intents among them.
+// Trim deletes the old records of all databases. It leaves those of a database alone while an open transaction has writes among them.
 // empty says that there were no records at all.
 func Trim(ctx context.Context, db catalog.DB) (empty bool, err error) {
 	empty = true

@@ -216,7 +216,7 @@ func (f *Follower) flush(ctx context.Context, op func(e *entry, stored []byte) (
 	}
 	var b kv.Batch
 	earlier := map[string]bool{}
-	err := catalog.PastTxn{Sender: f.db, At: f.db.Now()}.GetMany(ctx, keys, func(i int, stored []byte) error {
+	err := catalog.PastTxn{Sender: f.db, At: f.db.Now()}.GetMany(ctx, keys, kv.LockNone, func(i int, stored []byte) error {
 		e := &f.batch[i]
 		if earlier[string(e.key)] {
 			return f.duplicate(e)

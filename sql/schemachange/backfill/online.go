@@ -197,15 +197,15 @@ func (b *online) entries(ctx context.Context, txn catalog.Txn, key, value []byte
 // uniqueEntry is an entry whose key no other row may have.
 type uniqueEntry struct{ key, value, rowKey, rowValue []byte }
 
-// insertUnique writes the entries that the index lacks. It reads all keys in one round. The reads need no locks, because the transaction is
-// SERIALIZABLE: if a writer inserts one of the keys first, the commit fails, and the next attempt finds that entry.
+// insertUnique writes the entries that the index lacks. It locks and reads all keys in one round. Without the locks, the commit would have to
+// verify thousands of scattered reads, as spans that cover most of the index.
 func (b *online) insertUnique(ctx context.Context, txn catalog.Txn, entries []uniqueEntry) error {
 	slices.SortFunc(entries, func(a, b uniqueEntry) int { return bytes.Compare(a.key, b.key) })
 	ks := make([][]byte, len(entries))
 	for i := range entries {
 		ks[i] = entries[i].key
 	}
-	return txn.GetMany(ctx, ks, func(i int, held []byte) error {
+	return txn.GetMany(ctx, ks, kv.LockUpdate, func(i int, held []byte) error {
 		switch e := &entries[i]; {
 		case held != nil && !bytes.Equal(held, e.value), i > 0 && bytes.Equal(ks[i-1], e.key):
 			return b.entries(ctx, txn, e.rowKey, e.rowValue, func() error { return b.encoder.duplicate(b.encoder.values) })

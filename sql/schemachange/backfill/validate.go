@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
@@ -230,7 +231,7 @@ func (r *references) verify(ctx context.Context) error {
 		return nil
 	}
 	defer func() { r.keys, r.values, r.bytes = r.keys[:0], r.values[:0], 0 }()
-	return r.h.Txn().GetMany(ctx, r.keys, func(i int, value []byte) error {
+	return r.h.Txn().GetMany(ctx, r.keys, kv.LockNone, func(i int, value []byte) error {
 		if value == nil {
 			return r.missing(r.values[i])
 		}

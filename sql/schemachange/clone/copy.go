@@ -513,8 +513,8 @@ func (t originTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) (valu
 	return value, ok, err
 }
 
-func (t originTxn) GetMany(ctx context.Context, keys [][]byte, fn func(int, []byte) error) error {
-	return catalog.GetEach(ctx, t, keys, fn)
+func (t originTxn) GetMany(ctx context.Context, keys [][]byte, lock kv.LockStrength, fn func(int, []byte) error) error {
+	return catalog.GetEach(ctx, t, keys, lock, fn)
 }
 
 func (t originTxn) ScanPage(ctx context.Context, start, end []byte, _ int64, dst *kv.Rows) ([]byte, error) {
