@@ -141,7 +141,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 		k.Locked, k.TS, k.Withheld, k.seq, k.sent, k.buffered = false, 0, 0, 0, false, false
 		k.Moved, k.ended = nil, 0
 		if t.IsTemporary(k.Key) {
-			if err := r.temporaryKey(k, &room); err != nil {
+			if err := r.temporaryKey(k, size, &room); err != nil {
 				return nil, err
 			} else if opt.Try && k.Withheld != 0 {
 				return nil, ErrContended

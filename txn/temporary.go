@@ -181,8 +181,8 @@ func (r *reading) versionTime(ts hlc.Timestamp) hlc.Timestamp {
 	return min(ts, r.timestamp())
 }
 
-// temporaryKey answers a read. room is the number of bytes that the answer may still grow.
-func (r *reading) temporaryKey(k *Read, room *int64) error {
+// temporaryKey answers a read. room is the number of bytes that the answer may still grow. A value up to the size share is never withheld.
+func (r *reading) temporaryKey(k *Read, share int64, room *int64) error {
 	r.use()
 	value, ts, err := r.temporaryTree().Get(k.Key)
 	k.Found, k.Value, k.TS, k.Locked = value != nil, nil, r.versionTime(ts), k.Lock.Strength != kv.LockNone
@@ -190,7 +190,7 @@ func (r *reading) temporaryKey(k *Read, room *int64) error {
 	case !k.Found:
 	case k.NoValue:
 		k.Value = []byte{}
-	case *room <= 0 && size > shareBytesMin:
+	case *room <= 0 && size > share:
 		k.Value, k.Withheld = []byte{}, size
 	default:
 		k.Value, *room = bytes.Clone(value), *room-size
@@ -210,8 +210,24 @@ func (r *reading) temporaryPage(ctx context.Context, p *Page, room *int64) (err 
 		}
 		return nil
 	}
-	filter, before, examined := p.Filter, *p.Rows, 0
-	bytesMax, rowsMax := min(cmp.Or(p.MaxBytes, DefaultPageBytes), *room), cmp.Or(p.MaxRows, math.MaxInt64)
+	before, bytesMax := *p.Rows, min(cmp.Or(p.MaxBytes, DefaultPageBytes), *room)
+	if f, seeks := p.Filter.(kv.SeekFilter); seeks && p.Lock.Strength == kv.LockNone {
+		r, reverse := *r, p.Reverse // the function escapes, so it gets copies
+		p.Resume, err = f.Seek(p.Span, p.MaxRows, bytesMax, func(span keys.Span, rows int64, dst *kv.Rows) (keys.Key, error) {
+			part := Page{Span: span, ScanOptions: ScanOptions{Reverse: reverse, MaxRows: rows}, Rows: dst}
+			err := r.scanTemporary(ctx, &part, bytesMax)
+			return part.Resume, err
+		}, p.Rows)
+	} else {
+		err = r.scanTemporary(ctx, p, bytesMax)
+	}
+	p.Count, *room = p.Rows.Count-before.Count, *room-int64(len(p.Rows.Buf)-len(before.Buf))
+	return err
+}
+
+// scanTemporary appends the rows of a page, and sets its Resume.
+func (r *reading) scanTemporary(ctx context.Context, p *Page, bytesMax int64) (err error) {
+	filter, before, examined, rowsMax := p.Filter, *p.Rows, 0, cmp.Or(p.MaxRows, math.MaxInt64)
 	if p.Lock.Strength != kv.LockNone {
 		filter = nil
 	} else if filter != nil {
@@ -236,7 +252,6 @@ func (r *reading) temporaryPage(ctx context.Context, p *Page, room *int64) (err 
 	if err = cmp.Or(err, readErr, ctx.Err()); err == nil && filter != nil {
 		err = filter.Finish(p.Rows)
 	}
-	p.Count, *room = p.Rows.Count-before.Count, *room-int64(len(p.Rows.Buf)-len(before.Buf))
 	return err
 }
 
