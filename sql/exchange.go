@@ -36,11 +36,15 @@ func (srv *Server) newAgent(ctx context.Context, args session.Args) (remote.Sess
 func (s *Session) RequireGateway() error { return s.state.RequireGateway() }
 
 func (s *Session) remoteParts() remote.Session {
-	return remote.Session{State: s.state, Planner: s.planner, Executor: s.executor, CloseCursors: func() bool {
-		open := len(s.portals.named) > 0
-		s.portals.closeCursors()
-		return open
-	}}
+	return remote.Session{
+		State: s.state, Planner: s.planner, Executor: s.executor,
+		Notify: func(channel, payload string) error { return s.host.Notify(channel, payload) }, TakeNotifications: s.notifications.Take,
+		CloseCursors: func() bool {
+			open := len(s.portals.named) > 0
+			s.portals.closeCursors()
+			return open
+		},
+	}
 }
 
 // remoteStatement describes a statement for other nodes. ps may be nil.

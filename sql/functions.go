@@ -19,15 +19,16 @@ import (
 // once and immutable.
 var Registry = sync.OnceValue(func() *expr.Registry {
 	ofCatalog := sysfunc.Functions(func(s *Session) sysfunc.Host { return &s.host.Catalog })
-	for _, f := range ofCatalog {
-		f.Calls &^= expr.NeedsGateway // an agent has the same catalog
+	portable := append(ofCatalog, functionsOf(host.PortableFunctions, hostOf)...) // an agent has the same catalog
+	for _, f := range portable {
+		f.Calls &^= expr.NeedsGateway
 	}
 	ofFiles := functionsOf(largeobject.Functions, func(s *Session) *largeobject.Files { return s.files })
 	for _, f := range ofFiles {
 		f.Calls |= expr.ReadsLargeObjects
 	}
 	functions := slices.Concat(
-		ofCatalog, ofFiles,
+		portable, ofFiles,
 		functionsOf(advisory.Functions, func(s *Session) *advisory.Locks { return s.advisory }),
 		functionsOf(cursorFunctions, func(s *Session) *portals { return s.portals }),
 		functionsOf(walsender.Functions, senderOf), setFunctionsOf(walsender.SetFunctions, senderOf),

@@ -39,6 +39,7 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	if err := stackdepth.Check(); err != nil {
 		return err
 	}
+	s.Txn.Calls++
 	in := s.Frame
 	in.Applying = false
 	if e != nil {
@@ -63,8 +64,16 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	return s.Within(in, f.Settings, body)
 }
 
+// requireGatewayFor precedes a statement without a plan. NOTIFY is the only one that an agent can run.
+func (h routineSession) requireGatewayFor(st *parser.Statement) error {
+	if _, notifies := st.AST.(*ast.Notify); notifies {
+		return nil
+	}
+	return h.s.state.RequireGateway()
+}
+
 func (h routineSession) Show(st *parser.Statement, args routine.Arguments) (_ []types.Field, rows []types.Row, err error) {
-	if err := h.s.state.RequireGateway(); err != nil {
+	if err := h.requireGatewayFor(st); err != nil {
 		return nil, nil, err
 	}
 	var columns []session.Column
@@ -92,7 +101,7 @@ func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) er
 	if !is(st.AST, inRoutines) {
 		return sqlstate.Unsupported("%s in a function", st.AST.Tag())
 	}
-	if err := h.s.state.RequireGateway(); err != nil {
+	if err := h.requireGatewayFor(st); err != nil {
 		return err
 	}
 	h.s.executor.ReleaseNumbers()

@@ -68,7 +68,6 @@ func localAbbrevs(_ *Session, ec *expr.EvalContext, _ []types.Datum) ([]types.Ro
 
 // Functions has the functions that use the session's state or ask other nodes, by their signatures (see expr.SystemFunc).
 var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
-	"pg_notify(text, text) volatile nullable returns void": (*Session).pgNotify,
 	"pg_notification_queue_usage() volatile returns float8": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return types.NewFloat(s.Node.Local.NotificationUsage()), nil
 	},

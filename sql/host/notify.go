@@ -6,6 +6,11 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
+// PortableFunctions is like Functions, for those that an agent can run too. It passes their effects to its gateway.
+var PortableFunctions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
+	"pg_notify(text, text) volatile nullable returns void": (*Session).pgNotify,
+}
+
 // Notify executes NOTIFY.
 func (s *Session) Notify(channel, payload string) error {
 	if s.State.Txn.AsOf != 0 || s.State.InRecovery() {

@@ -93,6 +93,15 @@ func (s *Session) Notify(channel, payload string) error {
 	return nil
 }
 
+// Take removes the notifications of the transaction, and returns their channels and payloads.
+func (s *Session) Take() (sent [][2]string) {
+	for _, n := range s.sent {
+		sent = append(sent, [2]string{n.channel, n.payload})
+	}
+	s.RollbackTo(Mark{})
+	return sent
+}
+
 // dedupAbove is the number of notifications above which a map is used to find duplicates.
 const dedupAbove = 16
 

@@ -112,7 +112,10 @@ func (r *Recorder) AuditEnd(committed bool) {
 // AuditRefusal logs an error if it is about a missing privilege. text is the client's statement, or "" for the running one.
 func (r *Recorder) AuditRefusal(err error, text string) {
 	e, ok := errors.AsType[*sqlstate.Error](err)
-	if log := r.node.cfg.Audit; log != nil && ok && e.Code == sqlstate.InsufficientPrivilege {
+	if !ok || e.Code != sqlstate.InsufficientPrivilege || r.state.RequireGateway() != nil { // an agent does not know the client
+		return
+	}
+	if log := r.node.cfg.Audit; log != nil {
 		const textBytesMax = 1000
 		log.Limited("role "+r.state.Args.User, slog.LevelWarn, "statement refused", r.auditAttrs(slog.String("code", string(e.Code)),
 			slog.String("error", e.Message), slog.String("statement", token.WithoutConstants(cmp.Or(text, r.activity.query), textBytesMax)))...)

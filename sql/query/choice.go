@@ -131,7 +131,7 @@ func (pl *Planner) variant(c *Plan, params []types.Datum, replan Replanner) (*Pl
 		return nil, err
 	}
 	v.choice, v.bytes = choice{answers: answers, class: strings.Join(class, "; ")}, c.bytes
-	if !v.private && key.bytes < variantCacheBytes/4 {
+	if v.mayShare() && key.bytes < variantCacheBytes/4 {
 		pl.node.variants.put(key, v, variantCacheBytes)
 	}
 	return v, nil

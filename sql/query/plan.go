@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
@@ -37,6 +38,9 @@ type Plan struct {
 	Call bool
 	// private means that the plan depends on uncommitted DDL or on a catalog of the past, or that caches are off. It cannot be cached.
 	private bool
+	// foldedIn is the transaction in which the planner has called a user-defined function, or zero. People declare functions IMMUTABLE
+	// that read a setting, such as the tenant. So no other statement or session may use such a plan, as in PostgreSQL.
+	foldedIn kv.TxnID
 	// user is the role whose privileges were checked. noRowSecurity means that the setting row_security was off.
 	user          catalog.ID
 	noRowSecurity bool
@@ -64,6 +68,9 @@ type Plan struct {
 	// counter points to the statistics of the statement. It is set at the first execution. All fields that are not atomic are immutable.
 	counter atomic.Pointer[observe.Counter]
 }
+
+// mayShare reports whether the caches of the node may keep c.
+func (c *Plan) mayShare() bool { return !c.private && c.foldedIn == kv.TxnID{} }
 
 // Physical implements routine.Plan.
 func (c *Plan) Physical() *plan.Physical { return c.Plan }

@@ -107,6 +107,9 @@ func (pl *Planner) Fresh(c *Plan) bool {
 		!c.literals.BodiesAgree(&pl.state.Vars.Conversion) {
 		return false
 	}
+	if pl.state.Args.Agent && !c.mayShare() && c.foldedIn != pl.state.Txn.KV.ID() { // an agent serves many sessions
+		return false
+	}
 	if c.Plan.Fit.Sketch && c.Shared == nil && (c.outgrown.Load() || pl.forcesGeneric()) {
 		return false
 	}
@@ -162,7 +165,7 @@ func (pl *Planner) Compile(st *parser.Statement, declared []*types.T) (*Plan, er
 	if len(c.Plan.Fit.Questions) > 0 {
 		c.bytes = key.size()
 	}
-	if !c.private {
+	if c.mayShare() {
 		pl.node.plans.put(key, c, pl.state.Node.Catalog.Snapshot())
 	}
 	return c, nil
@@ -299,7 +302,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 }
 
 func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, st ast.Statement, sketchFrom int) (*Plan, error) {
-	generation, statistics := coll.Generation(), pl.node.Stats.Generation()
+	generation, statistics, calls := coll.Generation(), pl.node.Stats.Generation(), pl.state.Txn.Calls
 	reads, stop := catalog.RecordReads(coll)
 	defer stop()
 	catalog.RecordTypes(coll, pc.ParamTypes)
@@ -331,6 +334,9 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
 		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), literals: literals, settings: pl.pathKey(),
+	}
+	if pl.state.Txn.Calls != calls {
+		c.foldedIn = pl.state.Txn.KV.ID()
 	}
 	c.generation.Store(generation)
 	c.statistics.Store(statistics)
@@ -551,7 +557,7 @@ func (pl *Planner) Shared(text string) *Plan {
 	pl.recorder.BeginObserved(pl.state.BeginStatement())
 	defer pl.state.Ctx.Finish()
 	c, err = pl.bindOrSketch(shared.Stmt.AST, routine.Arguments{Types: shared.Declared}, false, 2) // a point statement has one table
-	if err != nil || c.private {
+	if err != nil || !c.mayShare() {
 		return nil
 	}
 	c.Shared = shared

@@ -80,6 +80,12 @@ func (n *Node) newAgent(snapshot *catalog.Snapshot, l login) *agent {
 	return a
 }
 
+// isRenamed reports whether the role or the database no longer has the name with which the agent has logged in.
+func (a *agent) isRenamed(snapshot *catalog.Snapshot) bool {
+	role, database := snapshot.ByID(a.role), snapshot.ByID(a.database)
+	return role == nil || database == nil || role.Head().Name != a.State.Args.User || database.Head().Name != a.State.Args.Database
+}
+
 // serve runs a request, and appends the answer to dst.
 func (a *agent) serve(ctx context.Context, req *request, dst []byte) (_ []byte, reusable bool) {
 	s := a.State
@@ -130,6 +136,7 @@ func (a *agent) end(t *txn.Txn) {
 func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	s, r := a.State, &a.reply
 	a.CloseCursors()
+	a.TakeNotifications()
 	*r = reply{status: r.status}
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
@@ -218,6 +225,10 @@ func (a *agent) isAtData(f *footprint) bool {
 // checkEffects returns an error if the statement has had an effect that the answer cannot describe.
 func (a *agent) checkEffects() error {
 	s := a.State
+	a.reply.notifications = a.TakeNotifications()
+	if n := len(a.reply.notifications); n > 0 && (s.Txn.HeldBytes > payloadBytesMax || a.req.part.yields != statementResult) {
+		return s.RequireGateway()
+	}
 	if a.CloseCursors() || s.Txn.Deferred.Pending() || s.Journal.Used() || s.Eval.Random != nil ||
 		modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
 		return s.RequireGateway()
@@ -229,7 +240,7 @@ func (a *agent) checkEffects() error {
 func (a *agent) conclude() error {
 	s, t, r := a.State, a.State.Txn.KV, &a.reply
 	s.Txn.Catalog.CommitAfterDefinitions()
-	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && s.Node.Catalog.Check() == nil {
+	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && len(r.notifications) == 0 && s.Node.Catalog.Check() == nil {
 		deadline, err := s.AwaitCatalogLease()
 		if err != nil {
 			return err

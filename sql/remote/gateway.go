@@ -292,6 +292,11 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 	}
 	if r.status == committed || r.status == finished && err == nil && s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) && r.txn.Join(t, at.node) {
 		s.Eval.UUIDTime = r.uuidTime
+		for _, n := range r.notifications {
+			if err := g.Notify(n[0], n[1]); err != nil {
+				return Outcome{}, err
+			}
+		}
 		return Outcome{Done: true, Count: r.count, Batches: batches, Committed: r.status == committed}, nil
 	}
 	return Outcome{}, g.discard(&r, role, st.Chosen.Plan)

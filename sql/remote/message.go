@@ -146,6 +146,8 @@ type reply struct {
 	txn      txn.Delegation
 	uses     []catalog.Use
 	changes  stats.Changes
+	// notifications has pairs of a channel and a payload, which the gateway sends with its commit.
+	notifications [][2]string
 	// measured has the measurements as JSON, or is nil.
 	measured []byte
 }
@@ -179,6 +181,10 @@ func (r *reply) code(c *kv.Coder) {
 		kv.CodeInts(c, &r.uses[i].Mode)
 	}
 	r.changes.Code(c)
+	for i := range kv.CodeList(c, &r.notifications) {
+		c.String(&r.notifications[i][0])
+		c.String(&r.notifications[i][1])
+	}
 	c.Bytes(&r.measured)
 }
 

@@ -30,6 +30,9 @@ type Session struct {
 	Executor *query.Executor
 	// CloseCursors closes the cursors, and reports whether there were any.
 	CloseCursors func() bool
+	// Notify runs NOTIFY. TakeNotifications removes the notifications of the transaction, and returns their channels and payloads.
+	Notify            func(channel, payload string) error
+	TakeNotifications func() [][2]string
 }
 
 // Config configures a Node.
@@ -87,6 +90,10 @@ func (n *Node) Serve(ctx context.Context, gateway keys.NodeID, encoded, dst []by
 	}
 	p := &n.pools[(req.pid+uint32(gateway)*11)%uint32(len(n.pools))]
 	a := p.take(req)
+	if a != nil && a.isRenamed(snapshot) {
+		a.State.Close()
+		a = nil
+	}
 	if a == nil {
 		if a = n.newAgent(snapshot, req.login); a == nil {
 			return dst

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -222,7 +223,7 @@ func (vs *Variables) SetSetting(name, value string, local bool) (string, error) 
 
 // ResetSetting implements expr.Session for set_config with NULL.
 func (vs *Variables) ResetSetting(name string, local bool) (string, error) {
-	if err := vs.mayAssign(name); err != nil {
+	if err := cmp.Or(vs.state.RequireGateway(), vs.mayAssign(name)); err != nil { // an agent lacks the values of the log-in
 		return "", err
 	}
 	if err := vs.reset(name, local); err != nil {

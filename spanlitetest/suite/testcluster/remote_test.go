@@ -319,3 +319,53 @@ func TestMergeOfPartitions(t *testing.T) {
 		require.EqualValues(t, 2, requests)
 	})
 }
+
+// TestFoldedFunctionsStayInTheirSession uses a function that is declared IMMUTABLE, but reads a setting.
+func TestFoldedFunctionsStayInTheirSession(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := startAway(t, `CREATE TABLE doc (id int PRIMARY KEY, tenant int); INSERT INTO doc VALUES (1, 1), (2, 2);
+			CREATE FUNCTION tenant() RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$ BEGIN RETURN current_setting('app.tenant'); END $$;
+			CREATE FUNCTION inner_tenant() RETURNS int STABLE LANGUAGE plpgsql AS $$ BEGIN RETURN tenant(); END $$;
+			CREATE FUNCTION own_doc() RETURNS int STABLE RETURN (SELECT id FROM doc WHERE tenant = tenant());
+			CREATE DOMAIN own AS int CHECK (VALUE = tenant())`, nil)
+		for i := range 24 {
+			s, tenant := connect(t, c, 1+i%3), fmt.Sprint(1+i%2)
+			exec(t, s, "SET app.tenant = "+tenant)
+			for _, query := range []string{
+				"SELECT id FROM doc WHERE tenant = tenant()", "SELECT tenant() FROM doc WHERE id = 1", "SELECT max(inner_tenant()) FROM doc",
+				"SELECT max(own_doc()) FROM doc", "SELECT current_setting('app.tenant')::int::own",
+			} {
+				for _, around := range []string{"BEGIN; SELECT FROM doc", "COMMIT"} {
+					exec(t, s, around)
+					require.Equal(t, [][]string{{tenant}}, exec(t, s, query), query)
+				}
+			}
+			s.Close(t.Context())
+		}
+	})
+}
+
+// TestStateOfAgents checks that a statement on another node has the effects and the names of its session.
+func TestStateOfAgents(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, `CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);
+			CREATE FUNCTION tell() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_notify('c', 'x'); NOTIFY d; RETURN NULL; END $$;
+			CREATE TRIGGER tell AFTER UPDATE ON t EXECUTE FUNCTION tell()`, nil)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 1")
+		exec(t, s, "BEGIN")
+		require.Less(t, durationOf(t, s, "UPDATE t SET id = id WHERE pg_sleep(1) IS NOT NULL"), 1500*time.Millisecond, "it has run twice")
+		_, err := s.Exec(t.Context(), "PREPARE TRANSACTION 'p'")
+		require.ErrorContains(t, err, "NOTIFY", "the session has the notifications")
+
+		exec(t, s, "CREATE DATABASE staging")
+		exec(t, s, "ALTER DATABASE staging SET spanlite.remote_execution = always")
+		inDatabase(t, c, 1, "staging", "CREATE TABLE t AS SELECT 1")
+		for range 50 { // each pool gets an agent
+			inDatabase(t, c, 1, "staging", "SELECT count(*) FROM t")
+		}
+		exec(t, s, "ALTER DATABASE staging RENAME TO live")
+		exec(t, s, "ALTER DATABASE live SET app.x = 'default'")
+		require.Equal(t, [][]string{{"live"}}, inDatabase(t, c, 1, "live", "SELECT current_database() FROM t"))
+		require.Equal(t, [][]string{{"default"}}, inDatabase(t, c, 1, "live", "SELECT set_config('app.x', NULL, true) FROM t"))
+	})
+}
