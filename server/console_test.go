@@ -117,6 +117,8 @@ func TestConsoleSessionEnds(t *testing.T) {
 	for statement, want := range map[string]int{
 		"REVOKE pg_monitor FROM mona":                                                   http.StatusForbidden,
 		"ALTER ROLE mona NOLOGIN":                                                       http.StatusForbidden,
+		"ALTER ROLE mona NOLOGIN; ALTER ROLE mona LOGIN":                                http.StatusForbidden,
+		"ALTER ROLE mona VALID UNTIL 'epoch'; ALTER ROLE mona VALID UNTIL 'infinity'":   http.StatusForbidden,
 		"ALTER ROLE mona PASSWORD NULL":                                                 http.StatusForbidden,
 		"ALTER ROLE mona SUPERUSER PASSWORD 'new'":                                      http.StatusForbidden,
 		"ALTER ROLE mona VALID UNTIL '2000-01-01 00:00+00'":                             http.StatusForbidden,

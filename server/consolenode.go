@@ -50,7 +50,7 @@ func (c consoleNode) Rights(ctx context.Context, name string) func() backend.Rig
 		now := roles()
 		present, _ := now.ByID(role.ID).(*catalog.Role)
 		switch {
-		case present == nil || !present.Login || present.Password != role.Password:
+		case present == nil || !present.Login || present.Password != role.Password || present.Lockouts != role.Lockouts:
 			return backend.None
 		case present.Password != "" && login.Expired(present, c.n.disk.clock.Date()):
 			return backend.None

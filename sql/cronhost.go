@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/extension/pgcron"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/settings/hba"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -34,6 +35,9 @@ var schedulerSettings = []session.Setting{
 func (srv *Server) openCron(ctx context.Context, login pgcron.Login) (_ pgcron.Session, err error) {
 	args := session.Args{User: RootUser, Database: login.Database, Maintenance: true, BuiltinSettings: true, Settings: schedulerSettings}
 	if !login.Scheduler {
+		if err := checkAccessRules(srv.cfg.Catalog, login); err != nil {
+			return nil, err
+		}
 		args = session.Args{
 			User: login.User, Database: login.Database, PID: newJobPID(), BeforeCommit: login.BeforeCommit,
 			Settings: []session.Setting{{Name: "application_name", Value: "pg_cron"}},
@@ -49,6 +53,19 @@ func (srv *Server) openCron(ctx context.Context, login pgcron.Login) (_ pgcron.S
 	}
 	c.unwatch = context.AfterFunc(ctx, c.s.Terminate)
 	return c, nil
+}
+
+// checkAccessRules keeps a role from reaching a database through a job if it cannot log in there.
+func checkAccessRules(source catalog.Source, login pgcron.Login) error {
+	text := catalog.SystemSetting(source.Snapshot().ByID(catalog.ClusterSettings), hba.Setting)
+	if strings.TrimSpace(text) == "" || login.User == RootUser { // the built-in rules admit all roles, and no rule excludes root
+		return nil
+	}
+	rules, err := hba.Parse(text)
+	if err != nil || rules.Admit(login.User, login.Database, catalog.NewCollection(source, nil, nil).MemberByName) {
+		return err
+	}
+	return sqlstate.New(sqlstate.InvalidAuthorizationSpec, "pg_hba.conf rejects connection for user \"%s\", database \"%s\"", login.User, login.Database)
 }
 
 // cronSession implements pgcron.Session.

@@ -280,6 +280,8 @@ type Role struct {
 	// ValidUntil is in microseconds since 2000-01-01 UTC. 0 means no limit, unless ValidUntilZero is set (see Expiry).
 	ValidUntil     int64 `d:"11"`
 	ValidUntilZero bool  `d:"15"`
+	// Lockouts counts the statements that may have ended the role's right to log in. Log-ins to the console do not outlast them.
+	Lockouts uint32 `d:"16"`
 	// MemberOf are the roles of which this one is a direct member.
 	MemberOf []Membership `d:"12"`
 	// Settings are set by ALTER ROLE ... SET.

@@ -67,9 +67,10 @@ func (pl *Planner) mayExecuteReplicated(f *catalog.Function, role catalog.ID) er
 // givesNoRights reports whether any role could get the effect of a function from a copy of its source, which is public. Stored
 // trees find their objects without the privilege USAGE on a schema, so the function's trees must not depend on any object.
 func givesNoRights(f *catalog.Function) bool {
-	trees := f.Standard != 0 || slices.ContainsFunc(f.Params, func(p catalog.FunctionParam) bool { return p.Default != nil })
+	namesObjects := f.Standard != 0 && len(f.DependsOn) > 0 ||
+		slices.ContainsFunc(f.Params, func(p catalog.FunctionParam) bool { return p.Default != nil && len(p.Default.DependsOn) > 0 })
 	return (f.Language == catalog.LanguageSQL || f.Language == catalog.LanguagePLpgSQL) && f.ID >= catalog.FirstUserID &&
-		!f.SecurityDefiner && f.Aggregate == nil && !(trees && len(f.DependsOn) > 0) &&
+		!f.SecurityDefiner && f.Aggregate == nil && !namesObjects &&
 		!slices.ContainsFunc(f.Settings, func(p catalog.Param) bool { return p.Name != "search_path" })
 }
 

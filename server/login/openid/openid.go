@@ -14,6 +14,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -174,6 +175,13 @@ func (c claims) checkScopes(required string) error {
 	return nil
 }
 
+// No standard names the claim with the type of a token. typeClaims has the names that providers use, in lower case and without
+// underscores. otherTokens matches the types that must not log in.
+var (
+	typeClaims  = []string{"typ", "type", "use", "tokenuse", "tokenusage", "tokentype", "tokenname"}
+	otherTokens = regexp.MustCompile(`^(refresh|offline|logout|id)[-_ ]?(token)?$`)
+)
+
 // checkAccessType returns an error if a verified token says that it is no access token. A provider signs its ID tokens, refresh
 // tokens and logout tokens with the same keys (RFC 8725, section 3.11). Many providers give access tokens no type, so none is required.
 func (c claims) checkAccessType(token string) error {
@@ -184,21 +192,24 @@ func (c claims) checkAccessType(token string) error {
 	if text, err := base64.RawURLEncoding.DecodeString(encoded); err != nil || json.Unmarshal(text, &header) != nil {
 		return errors.New("the token has no compact form")
 	}
-	switch kind := strings.TrimPrefix(strings.ToLower(header.Type), "application/"); kind {
-	case "at+jwt": // RFC 9068
-		return nil
-	case "", "jwt":
-	default:
+	kind := strings.TrimPrefix(strings.ToLower(header.Type), "application/")
+	declared := kind == "at+jwt" // RFC 9068
+	if !declared && kind != "" && kind != "jwt" {
 		return fmt.Errorf("the token has the type %q, and is no access token", header.Type)
 	}
-	for _, claim := range []string{"typ", "token_use"} { // Keycloak and Amazon Cognito
-		switch kind, _ := c[claim].(string); strings.ToLower(kind) {
-		case "":
-		case "bearer", "access":
-			return nil
-		default:
-			return fmt.Errorf("the token has the type %q, and is no access token", kind)
+	for claim, value := range c {
+		name := strings.ToLower(strings.ReplaceAll(claim, "_", ""))
+		text, _ := value.(string)
+		switch kind := strings.ToLower(text); {
+		case kind == "" || !slices.Contains(typeClaims, name):
+		case kind == "bearer" || strings.HasPrefix(kind, "access"):
+			declared = declared || name != "tokentype" // OAuth calls all tokens "Bearer"
+		case name == "typ" || name == "tokenuse" || otherTokens.MatchString(kind): // the other claims can also describe the user
+			return fmt.Errorf("the token has the type %q, and is no access token", text)
 		}
+	}
+	if declared {
+		return nil
 	}
 	for _, claim := range []string{"nonce", "at_hash", "c_hash", "events"} {
 		if _, ok := c[claim]; ok {

@@ -42,6 +42,11 @@ func TestTypeOfAccessTokens(t *testing.T) {
 		{`{"typ":"JWT"}`, claims{"typ": "Refresh"}, false},
 		{`{}`, claims{"token_use": "id"}, false},
 		{`{}`, claims{"nonce": "n"}, false},
+		{`{}`, claims{"token_type": "refresh"}, false},
+		{`{}`, claims{"token_type": "Bearer", "tokenName": "refresh_token"}, false},
+		{`{}`, claims{"token_type": "Bearer", "nonce": "n"}, false},
+		{`{"typ":"at+jwt"}`, claims{"tokenType": "refresh-token"}, false},
+		{`{}`, claims{"type": "normal-user", "tokenType": "access-token"}, true},
 		{`{}`, claims{"at_hash": "h"}, false},
 	} {
 		err := c.claims.checkAccessType(base64.RawURLEncoding.EncodeToString([]byte(c.header)) + ".payload.signature")

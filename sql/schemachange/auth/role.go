@@ -163,6 +163,9 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 		case "inherit":
 			r.Inherit = on
 		case "login":
+			if r.Login && !on {
+				r.Lockouts++
+			}
 			r.Login = on
 		case "replication":
 			r.Replication = on
@@ -188,6 +191,9 @@ func roleOptions(x *change.Txn, r *catalog.Role, opts []ast.Option) error {
 			d, err := types.ParseText(types.TimestampTZ, change.OptionText(o.Value), x.Session.EvalContext().Settings)
 			if err != nil {
 				return err
+			}
+			if r.ValidUntil != d.Int() || d.Int() == 0 {
+				r.Lockouts++
 			}
 			r.ValidUntil, r.ValidUntilZero = d.Int(), d.Int() == 0
 		case "in_role", "role", "admin":

@@ -302,6 +302,19 @@ func (rules Rules) Match(l Login, member func(role, group string) bool) *Rule {
 	return nil
 }
 
+// Admit reports whether a role can log in to a database from somewhere. It tries one address of each rule, which is the loopback
+// address for a rule with all addresses.
+func (rules Rules) Admit(role, database string, member func(role, group string) bool) bool {
+	return slices.ContainsFunc(rules, func(r Rule) bool {
+		l := Login{Database: database, User: role, Addr: netip.AddrFrom4([4]byte{127, 0, 0, 1}), Encrypted: r.Type != "hostnossl"}
+		if !r.MatchesConnection(l) {
+			l.Addr = r.from.Addr()
+		}
+		first := rules.Match(l, member)
+		return r.Type != "local" && first != nil && first.Method != Reject
+	})
+}
+
 // MatchesConnection reports whether the rule applies to the type and the address of a connection.
 func (r *Rule) MatchesConnection(l Login) bool {
 	if r.Type == "local" || r.Type == "hostssl" && !l.Encrypted || r.Type == "hostnossl" && l.Encrypted {

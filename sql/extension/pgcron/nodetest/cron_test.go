@@ -217,3 +217,13 @@ func TestStatesArePruned(t *testing.T) {
 	n.tick()
 	n.await("SELECT jobid FROM cron.job_state ORDER BY 1", "1; 3")
 }
+
+func TestAccessRules(t *testing.T) {
+	n := start(t)
+	n.want("root", "ALTER SYSTEM SET hba_rules = E'host defaultdb ann all reject\\nhost all all 10.0.0.0/8 scram-sha-256'", "")
+	for _, role := range []string{"ann", "eve"} {
+		n.want(role, "SELECT cron.schedule_in_database('x', '@every 99h', 'SELECT 1', 'defaultdb') > 0", "t")
+	}
+	n.tick()
+	n.await("SELECT username, status FROM cron.job_run_details ORDER BY 1", "ann|failed; eve|succeeded")
+}
