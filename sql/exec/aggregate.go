@@ -52,11 +52,16 @@ type aggregator struct {
 	n     *plan.AggCall
 	state expr.AggState
 	args  []*types.Vec
-	// seen holds the distinct arguments of each group, for DISTINCT.
+	// seen holds the distinct arguments of each group, for DISTINCT. Once it is full, further arguments go to rows, and sorting
+	// removes their duplicates.
 	seen   *run.HashTable
+	full bool
 	hashes []uint64
-	// rows buffers the input of an aggregate with ORDER BY. Its columns are the group, the sort keys and the arguments.
+	// rows buffers the input that must be sorted. Its columns are the group, the sort keys, the arguments and plan.AggCall.Keys.
 	rows *run.RowStore
+	// runs has the sorted rows that have exceeded work_mem. counts has their numbers by group, for an expr.CountedState.
+	runs []*spillRun
+	counts map[int]int
 	size int64
 }
 
@@ -95,11 +100,7 @@ func (a *aggOp) begin() {
 			g.seen = run.NewKeyTable(a.r.NewStore(ts))
 		}
 		if len(g.n.OrderBy) > 0 {
-			ts := []*types.T{types.Int8}
-			for _, o := range g.n.OrderBy {
-				ts = append(ts, o.Expr.Type())
-			}
-			g.rows = a.r.NewStore(run.AppendTypes(ts, g.n.Call.Args))
+			g.rows = a.newBuffer(g)
 		}
 	}
 }
@@ -112,7 +113,8 @@ func (a *aggOp) Reset() {
 		g.seen.Release()
 		g.rows.Reset()
 		a.r.Mem.Shrink(g.size)
-		g.seen, g.rows, g.state, g.size = nil, nil, nil, 0
+		g.closeRuns()
+		g.seen, g.full, g.rows, g.state, g.size = nil, false, nil, nil, 0
 	}
 }
 
@@ -513,7 +515,7 @@ func (a *aggOp) feed(g *aggregator, b *types.Batch, groups []uint32) error {
 	return g.state.AddBatch(ec, groups, g.args, in.Sel, in.N)
 }
 
-// distinct returns the positions of the rows whose arguments are new to their group.
+// distinct returns the positions of the rows whose arguments are not in g.seen.
 func (a *aggOp) distinct(g *aggregator, in *types.Batch, groups []uint32) ([]uint16, error) {
 	gv := a.groupColumn(in, groups)
 	defer a.r.Eval.ReturnVec(gv)
@@ -524,7 +526,14 @@ func (a *aggOp) distinct(g *aggregator, in *types.Batch, groups []uint32) ([]uin
 	}
 	defer run.ReturnAll(a.r.Eval, vecs[1:], owned)
 	g.hashes = run.HashVecs(vecs, in, g.hashes)
-	return g.seen.AddNew(g.hashes, vecs, in)
+	if g.full = g.full || g.seen.Store.Held > a.r.WorkMemBytes(); !g.full {
+		return g.seen.AddNew(g.hashes, vecs, in)
+	}
+	if g.rows == nil {
+		g.rows = a.newBuffer(g)
+	}
+	seen := func(i uint16) bool { return g.seen.Find(g.hashes[i], vecs, int(i)) >= 0 }
+	return slices.DeleteFunc(slices.Clone(expr.Selected(in.Sel, in.N)), seen), nil
 }
 
 // groupColumn returns the group of each row in a borrowed vector. If groups is nil, all rows belong to group 0.
@@ -540,60 +549,10 @@ func (a *aggOp) groupColumn(in *types.Batch, groups []uint32) *types.Vec {
 	return gv
 }
 
-// buffer stores the rows of an aggregate with ORDER BY.
-func (a *aggOp) buffer(g *aggregator, in *types.Batch, groups []uint32) error {
-	ec := a.r.Eval
-	keys := make([]*types.Vec, len(g.n.OrderBy))
-	exprs := make([]expr.Expr, len(g.n.OrderBy))
-	for i, o := range g.n.OrderBy {
-		exprs[i] = o.Expr
-	}
-	owned, err := run.EvalAll(ec, exprs, in, keys)
-	if err != nil {
-		return err
-	}
-	defer run.ReturnAll(ec, keys, owned)
-	gv := a.groupColumn(in, groups)
-	defer ec.ReturnVec(gv)
-	vecs := append([]*types.Vec{gv}, keys...)
-	return g.rows.AddVecs(append(vecs, g.args...), in)
-}
 
 // noGroup stands for the current group if there is none.
 const noGroup = -1
 
-// finishOrdered sorts the buffered rows and aggregates them. It keeps the rows of the current group, because more may follow.
-func (a *aggOp) finishOrdered(g *aggregator, current int) error {
-	if g.rows == nil || g.rows.Len() == 0 {
-		return nil
-	}
-	idx, rest := splitGroup(g.rows, current)
-	keys := []plan.POrder{{Ord: 0}}
-	for i, o := range g.n.OrderBy {
-		keys = append(keys, plan.POrder{Ord: i + 1, Desc: o.Desc, NullsFirst: o.NullsFirst})
-	}
-	slices.SortFunc(idx, func(x, y uint32) int {
-		cx, i := g.rows.At(int(x))
-		cy, j := g.rows.At(int(y))
-		if c := run.CompareRows(cx.Cols, i, cy.Cols, j, keys); c != 0 {
-			return c
-		}
-		return int(x) - int(y)
-	})
-	first := 1 + len(g.n.OrderBy)
-	args := make([]types.Datum, len(g.n.Call.Args))
-	for _, i := range idx {
-		for k := range args {
-			args[k] = g.rows.Get(int(i), first+k)
-		}
-		if err := g.state.Add(a.r.Eval, int(g.rows.Get(int(i), 0).Int()), args); err != nil {
-			return err
-		}
-	}
-	var err error
-	g.rows, err = onlyRows(g.rows, rest)
-	return err
-}
 
 // splitGroup divides the row numbers of s. members has those of the rows in the given group, and others has the rest. The first
 // column of s is the group.

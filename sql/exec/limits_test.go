@@ -51,6 +51,8 @@ func TestSpillResults(t *testing.T) {
 		"select count(*) from s a, (select t, k from s offset 0) b where a.id < 4 and a.k <> b.k",
 		"with recursive r(n, t) as (select 1, repeat('y', 60) union select n + 1, t from r where n < 6000) select count(*), sum(n) from r",
 		"with recursive r(n, t) as (select id, t from s union all select n + 100000, t from r where n < 200000) select count(*), sum(n) from r",
+		"select count(distinct t || id / 2), count(distinct (t, id)), mode() within group (order by t) from s",
+		"select percentile_cont(0.3) within group (order by k * g), percentile_disc(0.5) within group (order by t) from s, generate_series(1, 3) g",
 		"select id in (select k from s) as x, count(*) from s where id < 20 group by 1 order by 1",
 	} {
 		db.work, db.mem = 0, nil

@@ -25,6 +25,21 @@ type mergeHead struct {
 	seq int
 }
 
+// newRunMerger ends the writing of sorted runs, and starts to merge them.
+func newRunMerger(r *run.State, runs []*spillRun, ts []*types.T, keys []plan.POrder) (*merger, error) {
+	m := &merger{r: r, keys: keys, out: run.NewBatch(ts)}
+	for _, file := range runs {
+		if err := file.rewind(); err != nil {
+			return nil, err
+		}
+		if err := m.add(&mergeHead{run: file, b: run.NewBatch(ts)}); err != nil {
+			return nil, err
+		}
+	}
+	m.start()
+	return m, nil
+}
+
 // add adds an input, unless it has no rows. After the last one, the caller must call start.
 func (m *merger) add(h *mergeHead) error {
 	ok, err := m.advance(h)

@@ -277,24 +277,15 @@ func (s *sortOp) read() (*types.Batch, error) {
 }
 
 // mergeRuns spills the remaining rows, and starts to merge all runs.
-func (s *sortOp) mergeRuns() error {
+func (s *sortOp) mergeRuns() (err error) {
 	if len(s.order) > 0 {
 		if err := s.spill(); err != nil {
 			return err
 		}
 		s.order = nil
 	}
-	s.merge = &merger{r: s.r, keys: s.n.Keys, out: run.NewBatch(s.store.Types)}
-	for _, file := range s.runs {
-		if err := file.rewind(); err != nil {
-			return err
-		}
-		if err := s.merge.add(&mergeHead{run: file, b: run.NewBatch(s.store.Types)}); err != nil {
-			return err
-		}
-	}
-	s.merge.start()
-	return nil
+	s.merge, err = newRunMerger(s.r, s.runs, s.store.Types, s.n.Keys)
+	return err
 }
 
 // needsCompaction reports whether a sort with a limit should drop the rows beyond it.

@@ -195,6 +195,13 @@ type AggState interface {
 	Size() int64
 }
 
+// CountedState is an AggState that needs little memory if it knows the size of a group in advance.
+type CountedState interface {
+	AggState
+	// Expect says that an empty group will get n rows whose last argument is not NULL.
+	Expect(group, n int)
+}
+
 // MovingState is an AggState that can follow the start of a window frame.
 type MovingState interface {
 	AggState

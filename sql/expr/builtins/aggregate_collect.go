@@ -215,20 +215,66 @@ type percentile struct {
 	cont     bool
 	elem     *types.T
 	fraction datum
+	// values has all n values so far. But if their total is known, needed has only those at the positions of the results.
 	values   []datum
+	needed map[int]datum
+	n, total int
 	held     int64
 }
 
+// percentiles implements expr.CountedState.
+type percentiles struct{ *states[percentile, *percentile] }
+
+func (s percentiles) Expect(group, n int) { s.groups[group].total = n }
+
+// positions returns the positions among n values between which the fraction p lies, and its distance from the first.
+func (s *percentile) positions(p float64, n int) (lo, hi int, distance float64) {
+	if !s.cont {
+		lo = max(int(math.Ceil(p*float64(n)))-1, 0)
+		return lo, lo, 0
+	}
+	at := p * float64(n-1)
+	return int(math.Floor(at)), int(math.Ceil(at)), at - math.Floor(at)
+}
+
+// findNeeded sets the keys of s.needed.
+func (s *percentile) findNeeded() {
+	fractions := []datum{s.fraction}
+	if !s.fraction.IsNull() && s.fraction.Family() == types.FamArray {
+		fractions = s.fraction.Array().Elems
+	}
+	s.needed = map[int]datum{}
+	for _, p := range fractions {
+		if !p.IsNull() {
+			lo, hi, _ := s.positions(p.Float(), s.total)
+			s.needed[lo], s.needed[hi] = null, null
+		}
+	}
+}
+
+func (s *percentile) value(position int) datum {
+	if s.total > 0 {
+		return s.needed[position]
+	}
+	return s.values[position]
+}
+
 func (s *percentile) add(_ *ctx, a []datum) error {
-	if len(s.values) == 0 {
+	if s.n == 0 {
 		s.fraction = a[0].Clone()
 	}
 	if a[1].IsNull() {
 		return nil
 	}
-	d := a[1].Clone()
-	s.held += d.Size()
-	s.values = append(s.values, d)
+	if s.n == 0 && s.total > 0 {
+		s.findNeeded()
+	}
+	if s.total == 0 {
+		s.values, s.held = append(s.values, a[1].Clone()), s.held+a[1].Size()
+	} else if _, ok := s.needed[s.n]; ok {
+		s.needed[s.n], s.held = a[1].Clone(), s.held+a[1].Size()
+	}
+	s.n++
 	return nil
 }
 
@@ -239,7 +285,7 @@ func (s *percentile) result(ec *ctx) (datum, error) {
 	if s.fraction.Family() != types.FamArray {
 		return s.at(s.fraction.Float())
 	}
-	if len(s.values) == 0 {
+	if s.n == 0 {
 		return null, nil
 	}
 	f := s.fraction.Array()
@@ -264,19 +310,14 @@ func (s *percentile) at(p float64) (datum, error) {
 	if p < 0 || p > 1 || math.IsNaN(p) {
 		return null, errf(sqlstate.NumericOutOfRange, "percentile value %g is not between 0 and 1", p)
 	}
-	n := float64(len(s.values))
-	if n == 0 {
+	if s.n == 0 {
 		return null, nil
 	}
-	if !s.cont {
-		return s.values[max(int(math.Ceil(p*n))-1, 0)], nil
-	}
-	pos := p * (n - 1)
-	lo, hi := int(math.Floor(pos)), int(math.Ceil(pos))
+	lo, hi, frac := s.positions(p, s.n)
+	a, b := s.value(lo), s.value(hi)
 	if lo == hi {
-		return s.values[lo], nil
+		return a, nil
 	}
-	a, b, frac := s.values[lo], s.values[hi], pos-float64(lo)
 	if a.Family() == types.FamInterval {
 		d, err := b.Interval().Sub(a.Interval())
 		if err == nil {
@@ -373,7 +414,7 @@ func collectingAggregates() []*expr.Function {
 			if f, ok := c.Args[0].(*expr.Const); ok {
 				p.fraction = f.Value // the fraction is checked even if there are no rows
 			}
-			return newStatesOf(p)
+			return percentiles{newStatesOf(p)}
 		}
 	}
 	float8Array, intervalArray := types.Float8Array, types.ArrayOf(interval)

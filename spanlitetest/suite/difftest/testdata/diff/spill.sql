@@ -31,4 +31,12 @@ select count(*), sum(x) from (select b.id, sum(o.id) as x from big b left join o
 set work_mem = '64kB';
 select count(*), sum(b.id), sum(o.id) from big b left join other o on b.k = o.k;
 select count(*), sum(c) from (select k, count(*) as c from big group by k) q;
+-- The arguments of single groups.
+create collation spill_ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+create table parted (part int, id int, k int, s text, primary key (part, id));
+insert into parted select least(id / 7000, id / 13990 * id), id, k, case when m = 0 then upper(s) else s end from big;
+-- @each keys = () | part | id % 3 | rollup (part)
+select count(*), count(distinct s), count(distinct s collate spill_ci), sum(distinct k), count(distinct (k, s)) filter (where id > 9) from parted group by {keys} order by 1, 4;
+select md5(string_agg(distinct s, ',' order by s desc)), md5(json_agg((k, s, 'x') order by id desc)::text), mode() within group (order by k) from parted group by {keys} order by 1;
+select percentile_cont(array[0, 0.333, null, 1]) within group (order by k), percentile_disc(0.7) within group (order by s desc), percentile_disc(null::float8) within group (order by k) from parted group by {keys} order by 1, 2;
 reset work_mem;
