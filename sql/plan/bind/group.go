@@ -17,9 +17,10 @@ type grouping struct {
 	b     *binder
 	keys  []plan.Item
 	byKey map[string]groupKey // by expr.Key
+	declared int // the keys after these only depend on a primary key
 	sets  [][]int             // nil means one set with all keys
-	// hasSets means that the query has ROLLUP, CUBE or GROUPING SETS. Then outputs has the expr.Key of each output column, and byOutput
-	// the position in keys of those that are keys.
+	// hasSets means that the query has ROLLUP, CUBE or GROUPING SETS. outputs has the expr.Key of each output column, and byOutput
+	// the results of outputKey.
 	hasSets  bool
 	outputs  []string
 	byOutput map[int]int
@@ -53,11 +54,9 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	}
 	g := &grouping{b: b, byKey: make(map[string]groupKey)}
 	g.hasSets = slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
-	if g.hasSets {
-		g.byOutput = map[int]int{}
-		for _, t := range targets {
-			g.outputs = append(g.outputs, expr.Key(t.x))
-		}
+	g.byOutput = map[int]int{}
+	for _, t := range targets {
+		g.outputs = append(g.outputs, expr.Key(t.x))
 	}
 	sets := [][]int{{}}
 	for _, e := range core.GroupBy {
@@ -79,6 +78,7 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 		}
 		sets = product
 	}
+	g.declared = len(g.keys)
 	if core.GroupDistinct {
 		sets = distinctSets(sets)
 	}
@@ -246,7 +246,7 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 		return nil, errorf(sqlstate.UndefinedFunction, e.Position(), "could not identify an equality operator for type %s", x.Type().Plain())
 	}
 	var keys []int
-	if g.hasSets {
+	if g.hasSets || expr.Has(x, expr.CallsVolatile) {
 		keys = append(keys, g.outputKey(x, output))
 	} else if row, ok := x.(*expr.RowExpr); ok {
 		for _, f := range row.Fields {
@@ -300,8 +300,8 @@ func (g *grouping) key(x expr.Expr) int {
 	return len(g.keys) - 1
 }
 
-// outputKey is like key for an item of grouping sets. output is the output column that the item names by its alias or position. If it
-// is -1, the item stands for the first output column with its expression.
+// outputKey is like key for a volatile item, or one of grouping sets. output is the output column that the item names by its alias or
+// position. If it is -1, the item stands for the first output column with its expression.
 //
 // As in PostgreSQL, two output columns with the same expression are two keys, so a grouping set can omit one of them. Other uses of
 // the expression get the value of the leftmost such column, but GROUPING reports on the one that GROUP BY names first.
@@ -605,7 +605,7 @@ func (g *grouping) groupingValue(u groupingUse) (expr.Expr, error) {
 	var out expr.Expr = int4(0)
 	for k, a := range u.args {
 		key, ok := g.byKey[expr.Key(a)]
-		if !ok {
+		if !ok || key.position >= g.declared {
 			return nil, errorf(sqlstate.GroupingError, location(u.exprs[k]), "arguments to GROUPING must be grouping expressions of the associated query level")
 		}
 		if g.agg.GroupingID == plan.NoCol {

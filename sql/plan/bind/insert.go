@@ -299,6 +299,9 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 			}
 			v.Rows = append(v.Rows, row)
 		}
+		if len(rows) == 1 {
+			inTableOrder(v, ins.From)
+		}
 		// VALUES can only contain DEFAULT for a generated column. The executor computes it.
 		for i, c := range t.Columns {
 			if c.Generated != nil {
@@ -343,6 +346,17 @@ func (b *binder) insertSource(ins *plan.Insert, w *writeTarget, s *ast.Insert, t
 	}
 	ins.Source = p
 	return nil
+}
+
+// inTableOrder sorts the columns of a single row as in plan.Insert.From. PostgreSQL evaluates them in this order, so lastval() sees the
+// serial default of an earlier column.
+func inTableOrder(v *plan.Values, from []plan.ColID) {
+	cols := slices.DeleteFunc(slices.Clone(from), func(id plan.ColID) bool { return id == plan.NoCol })
+	row := make([]expr.Expr, len(cols))
+	for i, id := range cols {
+		row[i] = v.Rows[0][slices.Index(v.Cols, id)]
+	}
+	v.Cols, v.Rows[0] = cols, row
 }
 
 func checkWidth(have, want int, columns []*ast.InsertColumn, pos ast.Pos) error {

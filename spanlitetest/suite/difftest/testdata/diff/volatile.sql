@@ -84,3 +84,13 @@ select count(*) from generate_series(1, 20) g where (select nextval('ticket') + 
 select count(*) from generate_series(1, 5) a, generate_series(1, 4) b where nextval('ticket') + 0 * (a + b) in (select id from seats where done);
 select count(*) from generate_series(1, 20) where (nextval('ticket') in (select id from seats where done)) in (select true);
 select currval('ticket');
+-- Equal volatile keys are computed separately.
+select count(*) from (select random() a, random() b from generate_series(1, 9) group by a, b) q where a <> b;
+select count(*) from (select random() a, random() b from generate_series(1, 9) group by 1) q where a <> b;
+-- A single row is computed in the order of the table's columns.
+create table in_order (id serial primary key, a int, b int);
+create function in_order() returns trigger language plpgsql as $$ begin return null; end $$;
+insert into in_order (b, a) values (nextval('in_order_id_seq'), lastval()) returning *;
+create trigger t after insert on in_order for each row execute function in_order();
+insert into in_order (b, a) values (nextval('in_order_id_seq'), lastval()) returning *;
+select a, grouping(a) from in_order group by id;
