@@ -58,12 +58,8 @@ func (w *bank) step(cl *client) {
 func (w *bank) audit(cl *client) {
 	total := 0
 	add := func(query string) error {
-		rows, err := cl.s.Exec(cl.ctx, query)
-		if err == nil {
-			var n int
-			n, err = strconv.Atoi(rows[0][0])
-			total += n
-		}
+		n, err := cl.s.number(cl.ctx, query)
+		total += n
 		return err
 	}
 	oneByOne := cl.r.cfg.Level != history.ReadCommitted && cl.rng.IntN(2) == 0

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"strconv"
 	"strings"
 	"time"
 
@@ -60,6 +61,19 @@ func (s *session) Tag(ctx context.Context, text string) (string, error) {
 	tag, err := s.Session.Tag(ctx, text)
 	s.check(text, err)
 	return tag, err
+}
+
+// number runs a query for one integer of a row that always exists.
+func (s *session) number(ctx context.Context, text string) (int, error) {
+	rows, err := s.Exec(ctx, text)
+	if err == nil && len(rows) != 1 {
+		err = fmt.Errorf("%q has returned %d rows on node %d", text, len(rows), s.node)
+		s.r.anomaly("lost row", "%v", err)
+	}
+	if err != nil {
+		return 0, err
+	}
+	return strconv.Atoi(rows[0][0])
 }
 
 func (s *session) check(text string, err error) {

@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"sync"
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
@@ -76,11 +75,7 @@ func (w *marks) raise(cl *client, id, n int) bool {
 }
 
 func (*marks) read(cl *client, id int) (int, error) {
-	rows, err := cl.s.Exec(cl.ctx, fmt.Sprintf("SELECT n FROM marks WHERE id = %d", id))
-	if err != nil {
-		return 0, err
-	}
-	return strconv.Atoi(rows[0][0])
+	return cl.s.number(cl.ctx, fmt.Sprintf("SELECT n FROM marks WHERE id = %d", id))
 }
 
 // saw is called when a client has read or written mark a of a row. It stores the value, and reports an anomaly if the client has

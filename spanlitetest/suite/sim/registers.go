@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"sync"
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
@@ -41,11 +40,8 @@ func (w *registers) step(cl *client) {
 		_, err := cl.s.Exec(cl.ctx, fmt.Sprintf("UPDATE registers SET v = %d WHERE k = %d", op.Value, op.Key))
 		op.Outcome = outcome(err)
 	} else {
-		rows, err := cl.s.Exec(cl.ctx, fmt.Sprintf("SELECT v FROM registers WHERE k = %d", op.Key))
-		if err == nil {
-			op.Value, err = strconv.Atoi(rows[0][0])
-		}
-		if err != nil {
+		var err error
+		if op.Value, err = cl.s.number(cl.ctx, fmt.Sprintf("SELECT v FROM registers WHERE k = %d", op.Key)); err != nil {
 			cl.r.note(history.Aborted)
 			return
 		}
