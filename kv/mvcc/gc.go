@@ -168,7 +168,11 @@ func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) e
 			if isTombstone(v) {
 				d.Tombstones--
 			}
-			if newest || isTombstone(v) {
+			counted := newest || isTombstone(v)
+			if c.isVoid(ts, v) { // later writers have not seen this version
+				counted = v[0]&headNewKey != 0
+			}
+			if counted {
 				d.Keys--
 			}
 			newest = false

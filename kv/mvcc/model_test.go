@@ -321,6 +321,13 @@ func runModel(t *testing.T, seed uint64, steps int) {
 		checkReads(t, rng, e, m, txns, now, max(threshold, now-hlc.Timestamp(rng.IntN(20))), nKeys) // recent reads find and use gaps
 	}
 	require.Positive(t, e.RowCacheMetrics().Filled)
+	for len(m.spills.Untidy().All()) > 0 { // until then, a rolled-back insertion counts as a key of its own
+		commit(func(_ *Cursor, w *storage.Batch) {
+			changes, err := Tidy(e, w, m.spills.Untidy(), keys.Span{Start: keys.Key("\x10"), End: keys.Key("\x11")}, &stats)
+			require.NoError(t, err)
+			m.spills = m.spills.With(changes...)
+		})
+	}
 	if !withCovers {
 		want, err := ComputeStats(e, keys.Key("\x10"), keys.Key("\x11"))
 		require.NoError(t, err)
@@ -336,7 +343,7 @@ func runModel(t *testing.T, seed uint64, steps int) {
 }
 
 func checkReads(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txns []*kv.TxnMeta, now, threshold hlc.Timestamp, nKeys int) {
-	o := ReadOptions{TS: max(threshold, now-hlc.Timestamp(rng.IntN(200)))}
+	o := ReadOptions{TS: max(threshold, now-min(now-1, hlc.Timestamp(rng.IntN(200))))}
 	switch rng.IntN(8) {
 	case 0:
 		o.UncertaintyLimit = o.TS + hlc.Timestamp(rng.IntN(30))
