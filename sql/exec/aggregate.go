@@ -55,14 +55,14 @@ type aggregator struct {
 	// seen holds the distinct arguments of each group, for DISTINCT. Once it is full, further arguments go to rows, and sorting
 	// removes their duplicates.
 	seen   *run.HashTable
-	full bool
+	full   bool
 	hashes []uint64
 	// rows buffers the input that must be sorted. Its columns are the group, the sort keys, the arguments and plan.AggCall.Keys.
 	rows *run.RowStore
 	// runs has the sorted rows that have exceeded work_mem. counts has their numbers by group, for an expr.CountedState.
-	runs []*spillRun
+	runs   []*spillRun
 	counts map[int]int
-	size int64
+	size   int64
 }
 
 func newAgg(r *run.State, in run.Operator, n *plan.PAggregate) *aggOp {
@@ -549,10 +549,8 @@ func (a *aggOp) groupColumn(in *types.Batch, groups []uint32) *types.Vec {
 	return gv
 }
 
-
 // noGroup stands for the current group if there is none.
 const noGroup = -1
-
 
 // splitGroup divides the row numbers of s. members has those of the rows in the given group, and others has the rest. The first
 // column of s is the group.

@@ -24,12 +24,12 @@ import (
 // The parts start small and few, because the reader may need only some rows. If a part has no task, or if its task fails or stops
 // early, readPart reads the remaining keys.
 type rowFetcher struct {
-	r    *State
-	in   *search.FoundKeys
-	push *scanPushdown
-	lock txn.Locking
-	pager  run.KeyPager
-	page   run.PageBuffer
+	r     *State
+	in    *search.FoundKeys
+	push  *scanPushdown
+	lock  txn.Locking
+	pager run.KeyPager
+	page  run.PageBuffer
 
 	// queue has the parts that the scan has not begun, and current the one that it reads. free has parts for reuse.
 	queue, free []*fetchPart

@@ -217,13 +217,15 @@ type percentile struct {
 	fraction datum
 	// values has all n values so far. But if their total is known, needed has only those at the positions of the results.
 	values   []datum
-	needed map[int]datum
+	needed   map[int]datum
 	n, total int
 	held     int64
 }
 
 // percentiles implements expr.CountedState.
-type percentiles struct{ *states[percentile, *percentile] }
+type percentiles struct {
+	*states[percentile, *percentile]
+}
 
 func (s percentiles) Expect(group, n int) { s.groups[group].total = n }
 

@@ -14,11 +14,11 @@ import (
 
 // grouping is the GROUP BY of one query.
 type grouping struct {
-	b     *binder
-	keys  []plan.Item
-	byKey map[string]groupKey // by expr.Key
-	declared int // the keys after these only depend on a primary key
-	sets  [][]int             // nil means one set with all keys
+	b        *binder
+	keys     []plan.Item
+	byKey    map[string]groupKey // by expr.Key
+	declared int                 // the keys after these only depend on a primary key
+	sets     [][]int             // nil means one set with all keys
 	// hasSets means that the query has ROLLUP, CUBE or GROUPING SETS. outputs has the expr.Key of each output column, and byOutput
 	// the results of outputKey.
 	hasSets  bool
