@@ -201,7 +201,11 @@ func Open(ctx context.Context, cfg Config) (*Source, error) {
 	}
 	s.logUnreadable(nil)
 	s.generation.Store(1)
-	if err := s.renew(ctx); err != nil {
+	// A renewal has a short timeout. It can expire if the other nodes are restarting too, and this must not fail the start.
+	for err = s.renew(ctx); errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil; {
+		err = s.renew(ctx)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if cfg.Alone() && cfg.Acquired != nil {

@@ -351,3 +351,23 @@ func TestDeafNode(t *testing.T) {
 	p.mu.Unlock()
 	require.True(t, ended(t, a, 2))
 }
+
+// lateDB lets the first request for the lease of node 1 time out.
+type lateDB struct {
+	catalog.DB
+	failed atomic.Bool
+}
+
+func (d *lateDB) Send(ctx context.Context, b *kv.Batch) error {
+	if string(b.Ops[0].Key) == string(leaseKey(1)) && !d.failed.Swap(true) {
+		return context.DeadlineExceeded
+	}
+	return d.DB.Send(ctx, b)
+}
+
+func TestOpenAfterTimeout(t *testing.T) {
+	s, err := Open(t.Context(), Config{DB: &lateDB{DB: newStore()}, Node: 1, Alone: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour})
+	require.NoError(t, err)
+	defer s.Close()
+	require.NoError(t, s.Check())
+}
