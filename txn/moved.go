@@ -151,7 +151,7 @@ func (t *Txn) ownMoves(ctx context.Context, key keys.Key, since uint32) (moves [
 	if t.IsTemporary(key) {
 		err = t.temp.eachWritten(span, add)
 	} else if t.stored.mayHaveSpilled(span, since) {
-		stored, err := t.At(Snapshot{}.Earlier(t.meta.ReadTS)).storedMoves(ctx, []keys.Key{key}, t.meta.ReadTS.Next())
+		stored, err := t.At(pinned(t.meta.ReadTS)).storedMoves(ctx, []keys.Key{key}, t.meta.ReadTS.Next())
 		if err != nil {
 			return nil, err
 		}

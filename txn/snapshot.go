@@ -48,10 +48,9 @@ func (s Snapshot) Isolation(m *kv.TxnMeta) kv.Isolation {
 	return m.Isolation
 }
 
-// Earlier returns s with the fixed timestamp ts. Its reads have the restrictions of Unrecorded.
-func (s Snapshot) Earlier(ts hlc.Timestamp) Snapshot {
-	s.own = &ownTime{ts: ts, limit: ts, used: true}
-	return s
+// pinned returns a snapshot at ts whose reads are unrecorded and never uncertain, so they cannot move it.
+func pinned(ts hlc.Timestamp) Snapshot {
+	return Snapshot{own: &ownTime{ts: ts, limit: ts, used: true}}
 }
 
 // Newest returns a snapshot of the values that are committed now. Its reads do not fix the transaction's snapshot, and its locks do
@@ -76,7 +75,8 @@ func (t *Txn) Newest() Snapshot {
 // already read the same keys.
 func (t *Txn) Frozen() (s Snapshot) {
 	if t.takesSnapshots() {
-		s.own = &ownTime{ts: t.meta.ReadTS, limit: t.meta.ReadTS, used: true, stale: t.snapshot.stale}
+		s = pinned(t.meta.ReadTS)
+		s.own.stale = t.snapshot.stale
 	}
 	return s
 }
