@@ -20,7 +20,7 @@ type grouping struct {
 	declared int                 // the keys after these only depend on a primary key
 	sets     [][]int             // nil means one set with all keys
 	// hasSets means that the query has ROLLUP, CUBE or GROUPING SETS. outputs has the expr.Key of each output column, and byOutput
-	// the results of outputKey.
+	// the results of outputKey. Both are nil until its first call.
 	hasSets  bool
 	outputs  []string
 	byOutput map[int]int
@@ -54,10 +54,6 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	}
 	g := &grouping{b: b, byKey: make(map[string]groupKey)}
 	g.hasSets = slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
-	g.byOutput = map[int]int{}
-	for _, t := range targets {
-		g.outputs = append(g.outputs, expr.Key(t.x))
-	}
 	sets := [][]int{{}}
 	for _, e := range core.GroupBy {
 		alt, err := g.expand(e, targets)
@@ -247,7 +243,7 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 	}
 	var keys []int
 	if g.hasSets || expr.Has(x, expr.CallsVolatile) {
-		keys = append(keys, g.outputKey(x, output))
+		keys = append(keys, g.outputKey(x, output, targets))
 	} else if row, ok := x.(*expr.RowExpr); ok {
 		for _, f := range row.Fields {
 			keys = append(keys, g.key(f))
@@ -305,7 +301,13 @@ func (g *grouping) key(x expr.Expr) int {
 //
 // As in PostgreSQL, two output columns with the same expression are two keys, so a grouping set can omit one of them. Other uses of
 // the expression get the value of the leftmost such column, but GROUPING reports on the one that GROUP BY names first.
-func (g *grouping) outputKey(x expr.Expr, output int) int {
+func (g *grouping) outputKey(x expr.Expr, output int, targets []target) int {
+	if g.byOutput == nil {
+		g.byOutput = map[int]int{}
+		for _, t := range targets {
+			g.outputs = append(g.outputs, expr.Key(t.x))
+		}
+	}
 	k := expr.Key(x)
 	if output < 0 {
 		if output = slices.Index(g.outputs, k); output < 0 {
