@@ -153,6 +153,21 @@ func TestPastCatalogMemory(t *testing.T) {
 	require.Equal(t, "53200", code(err))
 }
 
+// TestSavepointMemory checks that the memory of a savepoint includes its state for each table of the transaction.
+func TestSavepointMemory(t *testing.T) {
+	ctx, cfg := t.Context(), inMemory()
+	cfg.SQLMemoryBytes = 64 << 20
+	c := connectTo(t, ctx, startNode(t, cfg))
+	savepoints := strings.Repeat("savepoint s;", 10_000)
+	c.must(ctx, "begin;"+savepoints+"commit")
+	c.must(ctx, "begin")
+	for i := range 200 {
+		c.must(ctx, fmt.Sprintf("create table t%d (v int); insert into t%[1]d values (1)", i))
+	}
+	require.Equal(t, "53200", code(c.exec(ctx, savepoints)))
+	c.must(ctx, "rollback to s; rollback")
+}
+
 // TestTempFileLimit fills temporary tables and files in several ways.
 func TestTempFileLimit(t *testing.T) {
 	ctx := t.Context()

@@ -153,21 +153,28 @@ func (s *Session) startPortal(p *portal, rowsMax int64, x execution, late bool) 
 			return s.callOutside(p, call, x)
 		}
 	}
-	var shown exec.Sink
-	if step := p.compiled.Plan.Shown; step != nil && p.columns == nil && !x.extended {
-		// As in PostgreSQL, only the simple protocol can send rows that the statement does not describe.
-		if err := s.state.Client.BeginRows(query.ResultColumns(step.Result), nil); err != nil {
-			return err
-		}
-		shown = &s.state.Client
+	opt := query.OpenOptions{Last: x.endsTransaction(&s.state.Txn), Rest: rest}
+	if showsSteps(p.compiled, x.extended) {
+		opt.Show = s.showStep
 	}
-	if err := s.portals.open(p, query.OpenOptions{Shown: shown, Last: x.endsTransaction(&s.state.Txn), Rest: rest}); err != nil {
+	if err := s.portals.open(p, opt); err != nil {
 		return err
 	}
 	if _, err := s.beginRows(p.columns, p.formats); err != nil {
 		return err
 	}
 	return s.runPortal(p, rowsMax, x)
+}
+
+// showsSteps reports whether the client receives a result for each SELECT that rules add to a statement. As in PostgreSQL, only the
+// simple protocol can send rows that the statement does not describe.
+func showsSteps(c *query.Plan, extended bool) bool {
+	return c.Plan.Ruled && c.Columns == nil && !extended
+}
+
+// showStep implements exec.Context.Show.
+func (s *Session) showStep(step *plan.Physical) (exec.Sink, error) {
+	return s.beginRows(query.ResultColumns(step.Result), nil)
 }
 
 // runPortal sends rows until the limit or the end is reached.
@@ -336,8 +343,12 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 		return s.utility(&portal{stmt: ps.stmt, text: ps.text, ps: p.ps, formats: p.formats})
 	}
 	inner, run := &portal{stmt: ps.stmt, ps: ps}, s.runAnywhere
-	// As in PostgreSQL, a query does not see what happens while the functions in its arguments run.
-	if q := ps.compiled.Plan; q.UsesSnapshot() && !q.Writes() && query.AsOfQuery(ps.stmt.AST) == nil && callsFunction(st.Args) {
+	args, err := s.prepared.planArguments(ps, st)
+	if err != nil {
+		return session.Tag{}, err
+	}
+	// As in PostgreSQL, a query does not see what happens while the functions in its arguments run. A statement that writes does.
+	if q := ps.compiled.Plan; q.UsesSnapshot() && !q.Writes() && query.AsOfQuery(ps.stmt.AST) == nil && mayOutdateSnapshot(args) {
 		t := s.state.EnsureTxn()
 		if err := s.state.TakeSnapshot(&plan.Physical{}, 0, 0); err != nil {
 			return session.Tag{}, err
@@ -351,7 +362,7 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 			return s.executor.RunAt(at, p.compiled, p.params, text, sink)
 		}
 	}
-	if inner.params, err = s.prepared.arguments(ps, st); err != nil {
+	if inner.params, err = s.executor.EvalArguments(args); err != nil {
 		return session.Tag{}, err
 	}
 	inner.compiled = ps.compiled
@@ -359,6 +370,11 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 		return session.Tag{}, err
 	}
 	c := inner.compiled
+	if showsSteps(c, p.ps != nil) {
+		run = func(p *portal, text string, _ exec.Sink) (int64, error) {
+			return s.executor.RunShowing(c, p.params, text, s.showStep)
+		}
+	}
 	sink, err := s.beginRows(c.Columns, p.formats)
 	if err != nil {
 		return session.Tag{}, err
@@ -374,12 +390,7 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 	return tag, nil
 }
 
-// callsFunction reports whether one of the expressions has a function call.
-func callsFunction(list []ast.Expr) (found bool) {
-	ast.Walk(list, func(node any) bool {
-		_, call := node.(*ast.FuncCall)
-		found = found || call
-		return !found
-	})
-	return found
+// mayOutdateSnapshot reports whether the arguments of EXECUTE may write or wait. args is their plan, or nil.
+func mayOutdateSnapshot(args *query.Plan) bool {
+	return args != nil && (args.Plan.MayCallUserCode() || args.Plan.Traits.Any(args.Plan.Effects()))
 }

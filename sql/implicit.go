@@ -121,7 +121,7 @@ func (s *Session) Sync() (status byte, err error) {
 // It begins no transaction, because the next statement may have to run alone, as VACUUM does.
 func (s *Session) BeforePause() {
 	bound := false
-	s.portals.each(func(p *portal) { bound = bound || p.awaitsSnapshot() })
+	s.portals.eachUnstarted(func(p *portal) { bound = bound || p.awaitsSnapshot() })
 	if !bound || s.state.Txn.Block == session.BlockNone {
 		return
 	}

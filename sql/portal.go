@@ -33,6 +33,8 @@ type portals struct {
 	prepared *preparedStatements
 
 	named map[string]*portal
+	// unstarted has the named portals that startBound has not seen yet. With it, a statement need not visit all open portals.
+	unstarted map[*portal]struct{}
 	// now advances whenever a cursor is opened or moved.
 	now cursorTime
 	// Most clients use only the unnamed portal. It is reused, and is not in the map.
@@ -158,7 +160,7 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 	p.open = true
 	p.savepoints = len(s.state.Txn.Savepoints)
 	if p.name != "" {
-		s.portals.named[p.name] = p
+		s.portals.named[p.name], s.portals.unstarted[p] = p, struct{}{}
 	}
 	return nil
 }
@@ -330,6 +332,7 @@ func (ps *portals) close(p *portal) {
 	p.failed, p.startErr = false, nil
 	if p.name != "" {
 		delete(ps.named, p.name)
+		delete(ps.unstarted, p)
 	}
 }
 
@@ -570,12 +573,23 @@ func (ps *portals) startBound(running *portal) {
 	if t.Block == session.BlockNone || t.Block == session.BlockFailed {
 		return // no portal outlives the statement
 	}
-	ps.each(func(p *portal) {
+	ps.eachUnstarted(func(p *portal) {
+		delete(ps.unstarted, p)
 		if p != running && p.awaitsSnapshot() {
 			t.StartedBound = true
 			p.startErr = ps.start(p)
 		}
 	})
+}
+
+// eachUnstarted calls f for the open portals that may await their snapshot.
+func (ps *portals) eachUnstarted(f func(*portal)) {
+	if ps.unnamed.open {
+		f(&ps.unnamed)
+	}
+	for p := range ps.unstarted {
+		f(p)
+	}
 }
 
 // awaitsSnapshot reports whether the portal has a query that needs the snapshot of its Bind, and has not started. As in PostgreSQL, a

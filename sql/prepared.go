@@ -443,6 +443,15 @@ const executeDepthMax = 100
 
 // arguments returns the arguments of EXECUTE. It recompiles the prepared statement if necessary.
 func (all *preparedStatements) arguments(ps *preparedStatement, st *ast.Execute) ([]types.Datum, error) {
+	args, err := all.planArguments(ps, st)
+	if err != nil {
+		return nil, err
+	}
+	return all.executor.EvalArguments(args)
+}
+
+// planArguments is like arguments, but only returns the plan for query.Executor.EvalArguments.
+func (all *preparedStatements) planArguments(ps *preparedStatement, st *ast.Execute) (*query.Plan, error) {
 	if err := all.refresh(ps); err != nil {
 		return nil, err
 	}
@@ -450,7 +459,7 @@ func (all *preparedStatements) arguments(ps *preparedStatement, st *ast.Execute)
 		return nil, sqlstate.New(sqlstate.SyntaxError, "wrong number of parameters for prepared statement \"%s\"", st.Name).
 			WithDetail("Expected %d parameters but got %d.", len(ps.compiled.Params), len(st.Args))
 	}
-	return all.executor.EvalArguments(st.Args, ps.compiled.Params)
+	return all.executor.PlanArguments(st.Args, ps.compiled.Params)
 }
 
 // executedQuery returns the query that EXECUTE would run, and its arguments. CREATE TABLE AS uses it like any other query.

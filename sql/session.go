@@ -124,7 +124,10 @@ func (srv *Server) assemble(state *session.State) *Session {
 	s.notifications = srv.notify.NewSession(state, state.Database, state.Args.PID)
 	s.sender = walsender.New(state, s.planner, srv.slots, srv.journals)
 	s.prepared = &preparedStatements{state: state, recorder: s.recorder, planner: s.planner, executor: s.executor, named: map[string]*preparedStatement{}}
-	s.portals = &portals{state: state, planner: s.planner, executor: s.executor, past: s.past, prepared: s.prepared, named: map[string]*portal{}}
+	s.portals = &portals{
+		state: state, planner: s.planner, executor: s.executor, past: s.past, prepared: s.prepared,
+		named: map[string]*portal{}, unstarted: map[*portal]struct{}{},
+	}
 	s.block = &block{
 		srv: srv, state: state, recorder: s.recorder, executor: s.executor, past: s.past, routines: s.routines,
 		advisory: s.advisory, files: s.files, notifications: s.notifications, portals: s.portals,

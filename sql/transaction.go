@@ -256,11 +256,15 @@ func (b *block) savepoint(name string) error {
 	if b.state.Txn.Block != session.BlockOpen {
 		return session.NoTransactionBlock("SAVEPOINT")
 	}
-	if err := b.state.HoldInTxn(session.SavepointBytes); err != nil {
+	i := len(b.state.Txn.Savepoints)
+	b.pushSavepoint(name)
+	sp := &b.state.Txn.Savepoints[i]
+	size := session.SavepointBytes + sp.Changes.MemoryBytes() + sp.Uses.MemoryBytes()
+	if err := b.state.HoldInTxn(size); err != nil {
+		b.forgetSavepoints(i)
 		return err
 	}
-	b.pushSavepoint(name)
-	b.state.Txn.Savepoints[len(b.state.Txn.Savepoints)-1].HeldBytes = session.SavepointBytes
+	sp.HeldBytes = size
 	return nil
 }
 
@@ -273,10 +277,17 @@ func (b *block) pushSavepoint(name string) {
 	})
 }
 
-// releaseTables releases the table locks that were acquired after sp. It is called after a rollback to this savepoint.
+// releaseTables releases the table locks that were acquired after sp. It is called after a rollback to this savepoint, once the
+// portals that are newer than sp have ended.
+//
+// An older cursor survives the rollback. A FETCH since sp may have started a set function in it, whose query goes on reading its tables.
 func (b *block) releaseTables(sp *session.Savepoint) {
-	b.state.Txn.Catalog.Locks.RollbackTableLocks(sp.Uses)
-	b.state.Txn.Catalog.Locks.RollbackUses(sp.Uses)
+	locks, kept := &b.state.Txn.Catalog.Locks, sp.Uses
+	for _, p := range b.routines.Suspended() {
+		kept = locks.Keeping(kept, p.Uses, p.Tables)
+	}
+	locks.RollbackTableLocks(kept)
+	locks.RollbackUses(kept)
 }
 
 // findSavepoint returns the index of the innermost savepoint with a name.
@@ -334,6 +345,11 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	}
 	b.state.Journal.RollbackTo(sp.Journal)
 	b.state.Txn.Changes.RollbackTo(sp.Changes)
+	b.portals.each(func(p *portal) {
+		if p.savepoints > i {
+			b.portals.close(p)
+		}
+	})
 	b.releaseTables(&sp)
 	b.advisory.ReleaseTxn(sp.Advisory)
 	if err := b.state.Txn.Catalog.RolledBackTo(ctx); err != nil {
@@ -346,11 +362,6 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	b.state.Txn.ReadOnly, b.state.Txn.Deferrable = sp.ReadOnly, sp.Deferrable
 	b.state.UseRole()
 	b.files.RollBack(i)
-	b.portals.each(func(p *portal) {
-		if p.savepoints > i {
-			b.portals.close(p)
-		}
-	})
 	b.forgetSavepoints(i + 1)
 	return nil
 }

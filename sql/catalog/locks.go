@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"time"
+	"unsafe"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -157,8 +158,29 @@ type Uses struct {
 	locks int
 }
 
+// MemoryBytes returns the size of the mark, which grows with the number of used tables.
+func (m Uses) MemoryBytes() int64 { return int64(cap(m.used)) * int64(unsafe.Sizeof(tableUse{})) }
+
 // MarkUses returns the current uses, for RollbackUses and RollbackTableLocks.
 func (l *Locks) MarkUses() Uses { return Uses{slices.Clone(l.used), len(l.locks)} }
+
+// Keeping returns a mark like to, for which RollbackUses also keeps the present uses of tables, up to the given modes.
+func (l *Locks) Keeping(to Uses, modes []UseMode, tables []*Table) Uses {
+	to.used = slices.Clone(to.used)
+	for _, u := range l.used {
+		i := slices.IndexFunc(tables, func(t *Table) bool { return t.ID == u.t.ID })
+		if i < 0 {
+			continue
+		}
+		u.mode = min(u.mode, modes[i])
+		if at := slices.IndexFunc(to.used, func(m tableUse) bool { return m.t == u.t }); at >= 0 {
+			to.used[at].mode = max(to.used[at].mode, u.mode)
+		} else {
+			to.used = append(to.used, u)
+		}
+	}
+	return to
+}
 
 // RollbackUses ends the uses that began after a mark was created, and restores the earlier modes of the others.
 func (l *Locks) RollbackUses(to Uses) {

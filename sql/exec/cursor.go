@@ -207,6 +207,13 @@ func (c *Cursor) next() (*types.Batch, error) {
 func (c *Cursor) steps() error {
 	c.r.c.Last = false // each step verifies its own keys
 	for _, step := range c.r.Plan.Steps {
+		var sink Sink
+		if show := c.r.c.Show; show != nil && step.Shown {
+			var err error
+			if sink, err = show(step.Physical); err != nil {
+				return err
+			}
+		}
 		cur, err := Open(c.r.Ctx, step.Physical, c.r.c)
 		if err != nil {
 			return err
@@ -214,7 +221,7 @@ func (c *Cursor) steps() error {
 		cur.Wants(0)
 		b, err := cur.Next()
 		for ; b != nil && err == nil && !step.Returns(); b, err = cur.Next() {
-			if sink := c.r.c.Shown; sink != nil && step.Physical == c.r.Plan.Shown {
+			if sink != nil {
 				if err = sink.Rows(b); err != nil {
 					break
 				}

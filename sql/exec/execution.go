@@ -31,8 +31,8 @@ type Env struct {
 type Context struct {
 	run.Context
 	write.Options
-	// Shown receives the rows of the step plan.Physical.Shown. If it is nil, they are discarded.
-	Shown Sink
+	// Show begins the result of a step with plan.PhysStep.Shown, and returns the sink for its rows. If Show is nil, they are discarded.
+	Show func(step *plan.Physical) (Sink, error)
 	// Observer is told about the execution of its plan. It may be nil.
 	Observer *Observer
 

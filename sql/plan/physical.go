@@ -54,8 +54,6 @@ type Physical struct {
 	// empty.
 	Ruled bool
 	Steps []PhysStep
-	// Shown is the last step that is a SELECT in a rule, or nil.
-	Shown *Physical
 
 	// Spare is the only part of a plan that changes. It is nil if the operators are never reused.
 	Spare *SpareOperators
@@ -92,14 +90,15 @@ func (p *Physical) WritesOnlyTemporary() (temporary bool) {
 	return temporary
 }
 
-// PhysStep is one of the statements that rules have produced. Tagged says that its row count is reported to the client.
+// PhysStep is one of the statements that rules have produced. Tagged says that its row count is reported to the client. Shown says
+// that it is a SELECT in a rule.
 type PhysStep struct {
 	*Physical
-	Tagged bool
+	Tagged, Shown bool
 }
 
 // Returns reports whether the client receives the rows of the step. This is the case for a command with RETURNING. The rows of
-// a SELECT that a rule adds are not part of the statement's result (see Shown).
+// a SELECT that a rule adds are not part of the statement's result (see PhysStep.Shown).
 func (p *Physical) Returns() bool { return p.Result != nil && p.Kind != KindSelect }
 
 // NewSequence returns an empty plan for a statement with rules. Add then adds the steps.
@@ -115,8 +114,8 @@ func NewSequence(stmt ast.Statement) *Physical {
 }
 
 // Add adds a step.
-func (p *Physical) Add(step *Physical, tagged bool) {
-	p.Steps = append(p.Steps, PhysStep{step, tagged})
+func (p *Physical) Add(step PhysStep) {
+	p.Steps = append(p.Steps, step)
 	if step.Returns() {
 		p.Result = step.Result
 	}

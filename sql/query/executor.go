@@ -54,6 +54,15 @@ func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Si
 	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(ex.Context(params, mem), c, text), sink)
 }
 
+// RunShowing is like Run for a statement with rules and without a result. show is exec.Context.Show.
+func (ex *Executor) RunShowing(c *Plan, params []types.Datum, text string, show func(*plan.Physical) (exec.Sink, error)) (int64, error) {
+	mem := ex.state.Memory.NewAccount()
+	defer mem.Close()
+	x := ex.Observed(ex.Context(params, mem), c, text)
+	x.Show = show
+	return exec.Run(ex.state.Ctx, c.Plan, x, nil)
+}
+
 // RunAt is like Run for a query whose snapshot is a result of txn.Txn.Keep. It uses the active snapshot instead if the plan may need
 // definitions that are newer than at.
 func (ex *Executor) RunAt(at txn.Snapshot, c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
@@ -69,8 +78,8 @@ func (ex *Executor) RunAt(at txn.Snapshot, c *Plan, params []types.Datum, text s
 
 // OpenOptions has the fields of exec.Context that a portal sets.
 type OpenOptions struct {
-	Shown exec.Sink
-	Last  bool
+	Show func(step *plan.Physical) (exec.Sink, error)
+	Last bool
 	// Rest, if not nil, runs instead of the plan. It has the results of the parts that other nodes have run.
 	Rest *plan.Physical
 }
@@ -79,7 +88,7 @@ type OpenOptions struct {
 func (ex *Executor) Open(c *Plan, params []types.Datum, text string, opt OpenOptions) (*exec.Cursor, *memory.Account, error) {
 	mem := ex.state.Memory.NewAccount()
 	x := ex.Observed(ex.Context(params, mem), c, text)
-	x.Shown, x.Last = opt.Shown, opt.Last
+	x.Show, x.Last = opt.Show, opt.Last
 	cursor, err := exec.Open(ex.state.Ctx, cmp.Or(opt.Rest, c.Plan), x)
 	if err != nil {
 		mem.Close()
@@ -366,8 +375,8 @@ func (ex *Executor) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
 	return sink.row[0], c.Columns[0].Type, nil
 }
 
-// EvalArguments evaluates the arguments of EXECUTE and converts them to the given types.
-func (ex *Executor) EvalArguments(args []ast.Expr, ts []*types.T) ([]types.Datum, error) {
+// PlanArguments returns a plan that computes the arguments of EXECUTE and converts them to the given types. It is nil if there are none.
+func (ex *Executor) PlanArguments(args []ast.Expr, ts []*types.T) (*Plan, error) {
 	if len(args) == 0 {
 		return nil, nil
 	}
@@ -377,9 +386,13 @@ func (ex *Executor) EvalArguments(args []ast.Expr, ts []*types.T) ([]types.Datum
 	}
 	ex.state.EnsureTxn()
 	ex.state.SetPath(ex.state.Txn.Catalog)
-	c, err := ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
-	if err != nil {
-		return nil, err
+	return ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
+}
+
+// EvalArguments runs a result of PlanArguments.
+func (ex *Executor) EvalArguments(c *Plan) ([]types.Datum, error) {
+	if c == nil {
+		return nil, nil
 	}
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
@@ -412,9 +425,12 @@ func (o *oneRow) Rows(b *types.Batch) error {
 }
 
 // CheckDeferred runs deferred checks of constraints. check selects them: it is write.Deferred.Check or CheckImmediate.
+//
+// As in PostgreSQL, all stable trigger functions share one snapshot. So they do not see the writes of the other deferred triggers.
 func (ex *Executor) CheckDeferred(check func(*write.Deferred, *write.State) error) error {
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	ex.state.Txn.KV.StepStatement()
+	defer ex.MarkForCall(true).Leave()
 	return check(&ex.state.Txn.Deferred, ex.Context(nil, mem).Writes(ex.state.Ctx))
 }

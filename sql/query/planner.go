@@ -372,10 +372,7 @@ func (pl *Planner) planOf(pc *bind.Context, st ast.Statement, sketchFrom int) (_
 		if err != nil {
 			return nil, err
 		}
-		whole.Add(p, step.Tagged)
-		if step.Shown {
-			whole.Shown = p
-		}
+		whole.Add(plan.PhysStep{Physical: p, Tagged: step.Tagged, Shown: step.Shown})
 	}
 	whole.Params = params
 	return whole, nil

@@ -20,10 +20,8 @@ type RoutinePlanner struct{ *Executor }
 // Catalog implements routine.Planner.
 func (h RoutinePlanner) Catalog() bind.Catalog { return bind.CatalogOf(h.state.Catalog()) }
 
-// FunctionOf implements routine.Planner.
-func (h RoutinePlanner) FunctionOf(g *catalog.Trigger) *catalog.Function {
-	return h.state.Catalog().FunctionOf(g)
-}
+// Functions implements routine.Planner.
+func (h RoutinePlanner) Functions() *catalog.Collection { return h.state.Catalog() }
 
 // PlanContext implements routine.Planner.
 func (h RoutinePlanner) PlanContext() *bind.Context {

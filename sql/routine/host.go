@@ -61,8 +61,8 @@ type Plan interface{ Physical() *plan.Physical }
 type Planner interface {
 	// Catalog returns the catalog as the session sees it.
 	Catalog() bind.Catalog
-	// FunctionOf returns the function of a trigger, or nil if it does not exist.
-	FunctionOf(g *catalog.Trigger) *catalog.Function
+	// Functions returns the collection with the present definitions of functions.
+	Functions() *catalog.Collection
 
 	// PlanContext returns a new context for Plan. The caller adds the parameters.
 	PlanContext() *bind.Context

@@ -81,10 +81,25 @@ func collated(t *types.T, collation types.OID) *types.T {
 	return t.WithCollation(collation)
 }
 
+// definitionOf returns the function that a call runs. As in PostgreSQL, a cursor calls the new body after its transaction has replaced
+// the function. The plan has fixed the language and the types of the call, so it keeps its own definition if one of them has changed.
+func (r *Runner) definitionOf(c *expr.Call) *catalog.Function {
+	f, coll := c.Fn.Routine.(*catalog.Function), r.host.Functions()
+	if !coll.HasChanges() {
+		return f
+	}
+	sameType := func(a, b catalog.FunctionParam) bool { return a.Type.SameShape(b.Type) }
+	if now, ok := coll.ByID(f.ID).(*catalog.Function); ok && now.Version > f.Version && now.Language == f.Language &&
+		now.Result.SameShape(f.Result) && slices.EqualFunc(now.Params, f.Params, sameType) {
+		return now
+	}
+	return f
+}
+
 // CallRoutine implements expr.Routines. The result of an SQL body is the first row of its last statement.
 func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
 	result := types.Null
-	f := c.Fn.Routine.(*catalog.Function)
+	f := r.definitionOf(c)
 	if f.Language == catalog.LanguagePLpgSQL {
 		err := r.host.Enter(f, nil, func() (err error) {
 			result, err = r.interpret(ec, c, f, args, nil)
@@ -92,7 +107,7 @@ func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Da
 		})
 		return result, err
 	}
-	err := r.runSQL(ec, c, args, rowReceiver{first: true, begin: func() { result = types.Null }, row: func(d types.Datum) error {
+	err := r.runSQL(ec, c, f, args, rowReceiver{first: true, begin: func() { result = types.Null }, row: func(d types.Datum) error {
 		result = d
 		return nil
 	}})
@@ -131,18 +146,18 @@ func (r *Runner) BindCast(ec *expr.EvalContext, from, to *types.T) (expr.Expr, e
 
 // CallRoutineSet implements expr.Routines. As in PostgreSQL, a function in PL/pgSQL computes all its rows at once.
 func (r *Runner) CallRoutineSet(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (expr.SetIter, error) {
-	switch f := c.Fn.Routine.(*catalog.Function); f.Language {
+	f := r.definitionOf(c)
+	switch f.Language {
 	case catalog.LanguageC:
 		return r.callLinked(ec, c, f, args)
 	case catalog.LanguageSQL:
-		return &sqlSet{runner: r, ec: ec, call: c, args: args}, nil
+		return &sqlSet{runner: r, ec: ec, call: c, function: f, args: args}, nil
 	}
-	return r.computeSet(ec, c, args)
+	return r.computeSet(ec, c, f, args)
 }
 
 // computeSet returns all rows of a function in SQL or PL/pgSQL.
-func (r *Runner) computeSet(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (*expr.RowSet, error) {
-	f := c.Fn.Routine.(*catalog.Function)
+func (r *Runner) computeSet(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum) (*expr.RowSet, error) {
 	set := &expr.RowSet{Values: true}
 	mem := r.host.Memory().NewAccount()
 	defer mem.Close()
@@ -157,7 +172,7 @@ func (r *Runner) computeSet(ec *expr.EvalContext, c *expr.Call, args []types.Dat
 			return err
 		})
 	}
-	return set, r.runSQL(ec, c, args, rowReceiver{row: add, begin: func() { set.Rows = nil }})
+	return set, r.runSQL(ec, c, f, args, rowReceiver{row: add, begin: func() { set.Rows = nil }})
 }
 
 // Suspended returns the plans of the running loops and set functions.

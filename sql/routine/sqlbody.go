@@ -39,13 +39,12 @@ type rowReceiver struct {
 }
 
 // runSQL runs a body in SQL.
-func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, args []types.Datum, to rowReceiver) error {
-	f := c.Fn.Routine.(*catalog.Function)
+func (r *Runner) runSQL(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum, to rowReceiver) error {
 	if f.Procedure { // CALL has an argument for each OUT parameter
 		args = inputsOf(f, args)
 	}
 	return r.inSQL(f, func() error {
-		b, last, err := r.runToLast(ec, c, args)
+		b, last, err := r.runToLast(ec, c, f, args)
 		if last == nil || err != nil {
 			return err
 		}
@@ -76,8 +75,7 @@ func (r *Runner) inSQL(f *catalog.Function, body func() error) error {
 
 // runToLast runs the statements of a body, except for the one that computes the result. It returns the usable plan of that statement, or
 // nil if the function returns nothing.
-func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, args []types.Datum) (b *sqlBody, last Plan, err error) {
-	f := c.Fn.Routine.(*catalog.Function)
+func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum) (b *sqlBody, last Plan, err error) {
 	b, err = r.bodyOf(f, c)
 	if err != nil {
 		return nil, nil, err

@@ -10,10 +10,11 @@ import (
 // sqlSet is the call of a set function in SQL. As in PostgreSQL, its last query computes a row only when the caller takes it. For
 // example, SELECT claim_jobs() LIMIT 1 locks one job.
 type sqlSet struct {
-	runner *Runner
-	ec     *expr.EvalContext
-	call   *expr.Call
-	args   []types.Datum
+	runner   *Runner
+	ec       *expr.EvalContext
+	call     *expr.Call
+	function *catalog.Function
+	args     []types.Datum
 	// body is nil before the first call of Next. rows is the last query, or nil if there is none.
 	body *sqlBody
 	rows *source
@@ -21,13 +22,14 @@ type sqlSet struct {
 
 var _ expr.LazySet = (*sqlSet)(nil)
 
-func (s *sqlSet) All() (*expr.RowSet, error) { return s.runner.computeSet(s.ec, s.call, s.args) }
+func (s *sqlSet) All() (*expr.RowSet, error) {
+	return s.runner.computeSet(s.ec, s.call, s.function, s.args)
+}
 
 func (s *sqlSet) Next() (row types.Row, ok bool, err error) {
-	f := s.call.Fn.Routine.(*catalog.Function)
-	err = s.runner.inSQL(f, func() (err error) {
+	err = s.runner.inSQL(s.function, func() (err error) {
 		if s.body == nil {
-			err = s.start(f.Volatility == 'v')
+			err = s.start(s.function.Volatility == 'v')
 		}
 		if s.rows == nil || err != nil {
 			return err
@@ -50,7 +52,7 @@ func (s *sqlSet) Next() (row types.Row, ok bool, err error) {
 func (s *sqlSet) start(volatile bool) (err error) {
 	r := s.runner
 	var last Plan
-	if s.body, last, err = r.runToLast(s.ec, s.call, s.args); last == nil || err != nil {
+	if s.body, last, err = r.runToLast(s.ec, s.call, s.function, s.args); last == nil || err != nil {
 		return err
 	}
 	s.rows, err = r.query(s.ec, volatile, last, run.CloneRow(s.args), func(rows *source) error { return rows.readAndSuspend(1, volatile) })

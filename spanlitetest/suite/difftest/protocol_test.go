@@ -150,6 +150,21 @@ func TestRoleBetweenBindAndExecute(t *testing.T) {
 	}
 }
 
+// TestResultsOfRules shows that only the simple protocol sends a result for each SELECT of a rule.
+func TestResultsOfRules(t *testing.T) {
+	p := newPair(t, "rule_results")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("rule_results")), newPeer(t, p.spanlite, shared.spanlite("rule_results"))
+	const setUp = `begin; deallocate all; create table u (v int); prepare adding as insert into u values (1);
+		create rule shown as on insert to u do also (select 1 as a; select 2 as b where false; select 'x' as c, 3 as d)`
+	for _, text := range []string{"insert into u values (1)", "insert into u values (1) returning v", "execute adding"} {
+		steps := []protocolStep{
+			send(&pgproto3.Query{String: setUp}), send(&pgproto3.Query{String: text}),
+			bindPortal(text), send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: "rollback"}),
+		}
+		require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)), text)
+	}
+}
+
 // bindPortal binds a query to the portal p.
 func bindPortal(query string) protocolStep {
 	return send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{})

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -117,6 +118,9 @@ func (t *tableChanges) growth() int64 { return t.inserted - t.deleted - t.discar
 
 // ChangesMark is the state of Changes at a savepoint.
 type ChangesMark []tableChanges
+
+// MemoryBytes returns the size of the mark, which grows with the number of written tables.
+func (m ChangesMark) MemoryBytes() int64 { return int64(cap(m)) * int64(unsafe.Sizeof(tableChanges{})) }
 
 // Mark returns the argument for RollbackTo.
 func (c *Changes) Mark() ChangesMark { return slices.Clone(c.tables) }

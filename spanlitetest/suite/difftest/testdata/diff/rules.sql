@@ -222,3 +222,10 @@ create or replace view vault_view as select *, 1 as newer from vault;
 insert into vault_view values (3) returning upper(secret);
 drop owned by vault_clerk;
 drop role vault_clerk;
+
+-- Each SELECT of a rule has its own result.
+create table shown_t (a int);
+create rule shown as on insert to shown_t do also (select 'first'; select 'none' where false; select 'last');
+insert into shown_t values (1);
+prepare shown_p as insert into shown_t values (2);
+execute shown_p;

@@ -210,3 +210,82 @@ insert into tickets select g / 2 from generate_series(1, 3) g;
 insert into tickets select g from generate_series(1, 3) g;
 update tickets set no = 10 + no / 2;
 select * from tickets order by 1;
+
+-- The arguments of EXECUTE can also call a function through an operator. All kinds of writes see its rows.
+create function note_sum(a int, b int) returns int language sql as 'select note(a + b)';
+create operator ### (leftarg = int, rightarg = int, function = note_sum);
+prepare locking(int) as select $1 from noted for update;
+prepare returning_all(int) as update noted set v = $1 returning v;
+prepare deleting(int) as with d as (delete from noted where v = $1 returning v) select count(*) from d;
+execute counting(1 ### 2);
+execute returning_all(note(6));
+execute deleting(note(6));
+execute locking(note(7));
+
+-- The stable functions of deferred triggers do not see the writes of other deferred triggers.
+create table watched (v int);
+create table echoed (v int);
+create function echo() returns trigger language plpgsql as $$ begin insert into echoed values (new.v); return null; end $$;
+create function watch() returns trigger stable language plpgsql as $$
+begin raise notice '% watched, % echoed', (select count(*) from watched), (select count(*) from echoed); return null; end $$;
+create constraint trigger a after insert on watched initially deferred for each row execute function echo();
+create constraint trigger b after insert on watched initially deferred for each row execute function watch();
+begin;
+insert into watched values (1), (2);
+commit;
+begin;
+insert into watched values (3), (4);
+set constraints all immediate;
+commit;
+do $$ begin insert into watched values (5); set constraints all immediate; set constraints all deferred; insert into watched values (6); end $$;
+
+-- The functions of a cursor see later changes of definitions, unless the planner has replaced their calls.
+create function version_plain() returns int language plpgsql as 'begin return 1; end';
+create function version_nested() returns int language plpgsql as 'begin return version_plain(); end';
+create function version_sql() returns int language sql as 'select 1 from generate_series(1, 1)';
+create function version_inlined() returns int language sql as 'select 1';
+create function version_folded() returns int immutable language plpgsql as 'begin return 1; end';
+create function version_set() returns setof int language sql as 'values (1), (1)';
+create view versioned as select 1 as v;
+create function version_of_view() returns int stable language plpgsql as 'begin return (select v from versioned); end';
+begin;
+declare c cursor for select version_plain(), version_nested(), version_sql(), version_of_view() from generate_series(1, 2);
+declare d cursor for select version_plain(), version_nested(), version_sql(), version_of_view();
+-- @optimized the function is inlined
+declare e cursor for select version_inlined(), version_folded();
+declare f cursor for select version_set();
+fetch c;
+fetch f;
+create or replace function version_plain() returns int language plpgsql as 'begin return 2; end';
+create or replace function version_sql() returns int language sql as 'select 2 from generate_series(1, 1)';
+create or replace function version_inlined() returns int language sql as 'select 2';
+create or replace function version_folded() returns int immutable language plpgsql as 'begin return 2; end';
+create or replace function version_set() returns setof int language sql as 'values (2), (2)';
+create or replace view versioned as select 2 as v;
+fetch c;
+fetch d;
+fetch e;
+fetch all f;
+rollback;
+
+-- A set function in a cursor keeps the lock on its table after ROLLBACK TO, unless the cursor is closed too.
+create table scanned as select generate_series(1, 5000) as v;
+create function scan_all() returns setof int language sql as 'select v from scanned';
+create view scan_locks as select mode from pg_locks where relation = 'scanned'::regclass and pid = pg_backend_pid();
+begin;
+savepoint s;
+declare c cursor for select scan_all();
+move c;
+rollback to s;
+select * from scan_locks;
+declare c cursor for select scan_all();
+savepoint s;
+move c;
+delete from scanned where v = 0;
+rollback to s;
+select * from scan_locks;
+select 1 / 0;
+rollback to s;
+select * from scan_locks;
+move all c;
+rollback;
