@@ -104,7 +104,7 @@ func (c *Checker) define(ctx context.Context, sched schedule) (schedule, outcome
 		if !ok {
 			return sched, out, nil
 		}
-		sched = sched.withoutStep(step)
+		sched = sched.withoutWait(step)
 	}
 }
 

@@ -73,3 +73,8 @@ func TestSeedDeterminesInput(t *testing.T) {
 		require.Equal(t, generate(seed), generate(seed))
 	}
 }
+
+func TestWithoutWaitEndsEachTransaction(t *testing.T) {
+	sched := schedule{steps: []step{{0, leaf("begin;")}, {0, leaf("select 1;")}, {0, leaf("commit;")}}}
+	require.Equal(t, []step{{0, leaf("begin;")}, {0, leaf("rollback;")}}, sched.withoutWait(2).withoutWait(1).steps)
+}

@@ -62,6 +62,17 @@ func (s schedule) withoutStep(i int) schedule {
 	return s
 }
 
+// withoutWait removes a step that waits. A COMMIT, which waits in a deferred trigger, becomes a ROLLBACK instead. Otherwise its transaction
+// would keep its locks forever, and would hide a deadlock that PostgreSQL finds only after these locks are released.
+func (s schedule) withoutWait(i int) schedule {
+	if s.steps[i].sql.String() != "commit;" {
+		return s.withoutStep(i)
+	}
+	s.steps = slices.Clone(s.steps)
+	s.steps[i].sql = leaf("rollback;")
+	return s
+}
+
 const sessionsMax = 4
 
 // sessionSet has a bit for each session.
