@@ -155,6 +155,10 @@ const (
 	Undecided
 	// Exists says that an OpPut with IfAbsent has found a value.
 	Exists
+	// Unlocked says that a locking OpGet has taken no lock. Either it has IfAbsent and the key exists, or its row has ended.
+	Unlocked
+	// Exclusive says that the row of an OpGet with LockKeyShare and RefreshFrom has been updated under LockUpdate since then.
+	Exclusive
 )
 
 // Op is one operation with its results. OpKind says which fields are used. It is a struct and not an interface, so that a batch

@@ -33,6 +33,7 @@ const (
 	// key in order to write it, and Until is zero. A leaseholder may ignore IfAbsent.
 	//
 	// With Lock and RefreshFrom, PushedTS is the first timestamp above RefreshFrom at which the key was deleted or replaced, or zero.
+	// The read then wants no later row with this key, so it does not wait for the lock of one (Unlocked).
 	//
 	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
 	// nil and Withheld is its size. The lock, the read and the other results are as usual.

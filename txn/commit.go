@@ -209,6 +209,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 	m.end.OnePhase, m.end.Locks = true, t.locks.keys
 	requireAbsent(b, t.claims)
 	t.locks.requirePremises(b)
+	t.locks.markExclusive(b.Ops[:n])
 	var foreign []keys.Span // keys that are locked in other ranges
 	if len(t.locks.keys) > onePhaseLocksMax {
 		if err := m.verifyLocks(ctx, nil, late); err != nil {

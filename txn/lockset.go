@@ -125,6 +125,19 @@ func (s *lockSet) relyOn(writes []kv.Op, spill bool) {
 	}
 }
 
+// markExclusive sets Lock in the writes of a one-phase commit whose keys are locked with LockUpdate. Their versions record this
+// (kv.Exclusive). The other protocols call relyOn instead.
+func (s *lockSet) markExclusive(writes []kv.Op) {
+	f := writeFinder{writes: writes}
+	for i := range s.keys {
+		if l := &s.keys[i]; l.Strength == kv.LockUpdate && l.ReadTS != hlc.Max {
+			if at, written := f.find(l.Key); written {
+				writes[at].Lock = kv.LockUpdate
+			}
+		}
+	}
+}
+
 // markSuperseded sets UnlockFrom of the writes whose spilled versions can replace the locks on their keys. A lock must stay in memory if
 // it is stronger than the version, or if it is older than a savepoint whose rollback would remove the version.
 func (s *lockSet) markSuperseded(writes []kv.Op, open savepointList) {

@@ -134,7 +134,7 @@ func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
 		return err
 	}
 	if row := cmp.Or(there[0].Moved, &there[0]); bytes.Equal(row.Key, k.Key) {
-		k.Found, k.Locked, k.Value, k.TS = row.Found, row.Locked, row.Value, row.TS
+		k.Found, k.Locked, k.Value, k.TS, k.Exclusive = row.Found, row.Locked, row.Value, row.TS, true
 	} else {
 		k.Moved = row
 	}

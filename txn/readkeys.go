@@ -29,6 +29,8 @@ type Read struct {
 	Withheld int64
 	// Moved is set if a locking read has followed its row to another key. It has the results for that key, and Found is false.
 	Moved *Read
+	// Exclusive says that the row of a read with LockKeyShare has been updated under LockUpdate since Locking.Since.
+	Exclusive bool
 
 	// ended is the timestamp at which the row has left Key, or 0 (moved.go).
 	ended hlc.Timestamp
@@ -139,7 +141,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 		k := &reads[i]
 		size := cmp.Or(k.Withheld, share)
 		k.Locked, k.TS, k.Withheld, k.seq, k.sent, k.buffered = false, 0, 0, 0, false, false
-		k.Moved, k.ended = nil, 0
+		k.Moved, k.Exclusive, k.ended = nil, false, 0
 		if t.IsTemporary(k.Key) {
 			if err := r.temporaryKey(k, size, &room); err != nil {
 				return nil, err
@@ -173,7 +175,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 			return nil, err
 		}
 		switch {
-		case r.isolation() != kv.ReadCommitted:
+		case r.isolation() != kv.ReadCommitted || k.buffered:
 		case r.presentOnly(k.Lock):
 			op.RefreshFrom = r.timestamp()
 		default:
@@ -219,6 +221,7 @@ func (k *Read) take(op *kv.Op) {
 	if op.Result&kv.OwnWrite == 0 {
 		k.TS = op.TS
 	}
+	k.Exclusive = op.Result&kv.Exclusive != 0
 	if k.ended = op.PushedTS; k.ended != 0 {
 		k.miss()
 	}
@@ -234,8 +237,8 @@ func needsNoRequest(own bufferedWrite, lock Locking, held *lockSet) bool {
 		held.has(own.key, lock.Strength)
 }
 
-// leftUnlocked reports whether an OpGet with IfAbsent has found its key, and has taken no lock.
-func leftUnlocked(op *kv.Op) bool { return op.IfAbsent && op.Found && op.Until == 0 }
+// leftUnlocked reports whether a locking OpGet has its answer without a lock (kv.Unlocked).
+func leftUnlocked(op *kv.Op) bool { return op.Result&kv.Unlocked != 0 }
 
 // skipped reports whether a locking read has skipped the row because another transaction has locked it (SKIP LOCKED).
 func skipped(op *kv.Op, wait kv.WaitPolicy) bool {
@@ -344,7 +347,7 @@ func (r *reading) lockPresent(ctx context.Context, reads []Read, opt KeyOptions)
 	// its statement. So it may count as a statement that has begun later.
 	var newer []int
 	for i := range reads {
-		if k := &reads[i]; k.TS > sent && k.Locked && (k.ended != 0 || k.Found && !lock.Early) {
+		if k := &reads[i]; k.TS > sent && (k.ended != 0 || k.Locked && k.Found && !lock.Early) {
 			newer = append(newer, i)
 		}
 	}

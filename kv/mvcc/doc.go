@@ -9,7 +9,8 @@
 //	                             | flags | payload |
 //	                             +-------+---------+
 //
-// The flags byte is 0 for a value, 1 for a tombstone, which has no payload, and 2 for a value that begins a new row (Replace).
+// The flags byte is 0 for a value, 1 for a tombstone, which has no payload, 2 for a value that begins a new row, and 3 for a value that was
+// written under the lock FOR UPDATE. Only Cursor.ChangesSince tells the three kinds of values apart.
 // A read at timestamp R sees the newest version at or below R. If this is a tombstone, or if a range tombstone covers it, the read sees nothing.
 //
 // A range tombstone is a Pebble range key with a timestamp suffix. It hides all versions in its span that are at or below this

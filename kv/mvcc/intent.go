@@ -48,9 +48,23 @@ func (i *Intent) HasPassed(t *kv.TxnMeta) bool {
 type IntentWrite struct {
 	Seq     uint32
 	Deleted bool
-	// Replaces says that the transaction has deleted the key before this write.
-	Replaces bool
-	Value    []byte
+	Value   []byte
+	// valueFlags are the flags of the version that the write becomes, unless it is a deletion.
+	valueFlags byte
+}
+
+func (w *IntentWrite) flags() byte {
+	if w.Deleted {
+		return flagTombstone
+	}
+	return w.valueFlags
+}
+
+func newIntentWrite(seq uint32, flags byte, value []byte) IntentWrite {
+	if flags == flagTombstone {
+		return IntentWrite{Seq: seq, Deleted: true, Value: value}
+	}
+	return IntentWrite{Seq: seq, Value: value, valueFlags: flags}
 }
 
 // Current returns the write that takes effect, or nil if all writes are undone. txn has the sequence numbers that are undone.
@@ -115,14 +129,7 @@ func (i *Intent) encode(dst []byte) []byte {
 	for k := range i.Writes {
 		w := &i.Writes[k]
 		dst = binary.LittleEndian.AppendUint32(dst, w.Seq)
-		switch {
-		case w.Deleted:
-			dst = append(dst, flagTombstone)
-		case w.Replaces:
-			dst = append(dst, flagReplaces)
-		default:
-			dst = append(dst, flagValue)
-		}
+		dst = append(dst, w.flags())
 		dst = binary.AppendUvarint(dst, uint64(len(w.Value)))
 		dst = append(dst, w.Value...)
 	}
@@ -180,11 +187,10 @@ func (i *Intent) decode(key keys.Key, b []byte) error {
 	i.Writes = slices.Grow(i.Writes, int(count))[:count]
 	for k := range i.Writes {
 		w := &i.Writes[k]
-		if len(rest) < 5 || rest[4] > flagReplaces {
+		if len(rest) < 5 || rest[4] > flagExclusive {
 			return bad()
 		}
-		w.Seq = binary.LittleEndian.Uint32(rest)
-		w.Deleted, w.Replaces = rest[4] == flagTombstone, rest[4] == flagReplaces
+		*w = newIntentWrite(binary.LittleEndian.Uint32(rest), rest[4], nil)
 		if w.Value, rest, ok = takeBytes(rest[5:]); !ok {
 			return bad()
 		}
@@ -234,8 +240,9 @@ type IntentRequest struct {
 	Seq     uint32
 	Txn     *kv.TxnMeta
 	Lineage kv.Lineage
-	// Strength is that of the lock for which a spilled version stands. NoIntents is as in ReadOptions. Only WriteSpilled uses them.
-	Strength  kv.LockStrength
+	// Strength is that of the transaction's lock on the key. A spilled version stands for this lock.
+	Strength kv.LockStrength
+	// NoIntents is as in ReadOptions. Only WriteSpilled uses it.
 	NoIntents bool
 	// MinTS is a further lower bound of the intent's timestamp, besides Txn.WriteTS. It is just above the newest read by another
 	// transaction (kv/tscache).
@@ -250,6 +257,8 @@ type IntentRequest struct {
 	// IfAbsent makes WriteIntent fail with ErrExists if the key has a value. It excludes Bare.
 	IfAbsent bool
 }
+
+func (r *IntentRequest) flags() byte { return flagsOf(r.Deleted, r.Lineage.Replaced != 0, r.Strength) }
 
 // ErrExists means that the key of an IntentRequest with IfAbsent has a value. Nothing was written.
 var ErrExists = errors.New("mvcc: key exists")
@@ -285,7 +294,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 		}
 	}
 	var one [1]IntentWrite // avoids an allocation for the first write of a key
-	next, replaces := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}, req.Lineage.Replaced != 0
+	next, flags := Intent{Key: req.Key, Txn: *req.Txn, Writes: one[:0]}, req.flags()
 	if old != nil {
 		next.Passed = old.Passed
 		if len(old.Writes) == 0 {
@@ -318,7 +327,9 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 				if req.Txn.Ignored(o.Seq) {
 					continue
 				}
-				replaces = replaces || o.Seq < req.Seq && (o.Deleted || o.Replaces)
+				if o.Seq < req.Seq {
+					flags = mergeFlags(o.flags(), flags)
+				}
 				next.Writes = append(next.Writes, o)
 			}
 		}
@@ -329,7 +340,7 @@ func WriteIntent(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hlc
 	for at > 0 && next.Writes[at-1].Seq > req.Seq {
 		at--
 	}
-	next.Writes = slices.Insert(next.Writes, at, IntentWrite{Seq: req.Seq, Deleted: req.Deleted, Replaces: replaces && !req.Deleted, Value: req.Value})
+	next.Writes = slices.Insert(next.Writes, at, newIntentWrite(req.Seq, flags, req.Value))
 	c.put(w, &next, oldLen, d)
 	return next.Txn.WriteTS, nil
 }
@@ -481,16 +492,7 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 // Readers may have moved the intent above ts without its transaction (participant.Config.Unordered). They have then missed the
 // write, and will only ask for later changes (ScanOptions.Changes). So the version is repeated at the intent's timestamp.
 func putResolved(w *storage.Batch, i *Intent, write *IntentWrite, ts hlc.Timestamp, d *Stats) {
-	put := func(ts hlc.Timestamp, prev Newest) {
-		switch {
-		case write.Deleted:
-			Delete(w, i.Key, ts, prev, d)
-		case write.Replaces:
-			Replace(w, i.Key, ts, write.Value, prev, d)
-		default:
-			Put(w, i.Key, ts, write.Value, prev, d)
-		}
-	}
+	put := func(ts hlc.Timestamp, prev Newest) { putVersion(w, i.Key, ts, write.flags(), write.Value, prev, d) }
 	// Do not read the newest version, because an upper bound of its timestamp is enough. While there is an intent, no version is
 	// written at or above its timestamp.
 	put(ts, Newest{TS: min(i.Txn.WriteTS, ts) - 1, HasVersions: i.Overwrites})

@@ -228,7 +228,7 @@ func WriteSpilled(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hl
 	if repeated := newest.TS == 0 && c.spilled.ownSeq == req.Seq; req.IfAbsent && newest.Live && !repeated {
 		return newest.TS, ErrExists
 	}
-	head, flags := headSpilled|byte(req.Strength), byte(flagValue)
+	head := headSpilled | byte(req.Strength)
 	if !newest.isValue() {
 		head |= headNewKey
 	}
@@ -239,12 +239,9 @@ func WriteSpilled(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hl
 		v = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(v, l.Changed(req.Seq)), l.Replaced)
 	}
 	if req.Deleted {
-		flags = flagTombstone
 		d.Tombstones++
-	} else if req.Lineage.Replaced != 0 {
-		flags = flagReplaces
 	}
-	c.val = append(v, flags)
+	c.val = append(v, req.flags())
 	ts := max(req.Txn.WriteTS, req.MinTS, newest.TS+1)
 	w.PutVersionWithHeader(req.Key, ts, c.val, req.Value)
 	d.addVersion(req.Key, len(v)+len(req.Value), newest.isValue())
@@ -350,6 +347,9 @@ func Unspill(c *Cursor, w *storage.Batch, key keys.Key, txn *kv.TxnMeta, d *Stat
 		if req == nil && !txn.Ignored(v.seq()) {
 			req = &IntentRequest{Key: key, Value: slices.Clone(v.plain()[1:]), Deleted: isTombstone(v), Seq: v.seq(), Txn: txn}
 			req.Lineage.Replaced = v.ownWrites().Replaced
+		}
+		if !txn.Ignored(v.seq()) {
+			req.Strength = max(req.Strength, v.strength())
 		}
 		removeSpilled(w, key, ts, v, d)
 	})

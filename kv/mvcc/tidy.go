@@ -73,10 +73,8 @@ func Tidy(r storage.Reader, w *storage.Batch, untidy *Spills, span keys.Span, d 
 		prev       Newest
 	}
 	rewrite := func() {
-		if n := &newest; n.writer != nil && isTombstone(n.value) {
-			Delete(w, n.key, n.writer.Txn.WriteTS, n.prev, d)
-		} else if n.writer != nil {
-			putValue(w, n.key, n.writer.Txn.WriteTS, n.value[0], n.value[1:], n.prev, d)
+		if n := &newest; n.writer != nil {
+			putVersion(w, n.key, n.writer.Txn.WriteTS, n.value[0], n.value[1:], n.prev, d)
 		}
 	}
 	done, err := untidy.eachSpilled(r, span, func(key keys.Key, ts hlc.Timestamp, v spilledValue, s *Spill) {
@@ -86,8 +84,8 @@ func Tidy(r storage.Reader, w *storage.Batch, untidy *Spills, span keys.Span, d 
 		if s != newest.writer || !bytes.Equal(key, newest.key) {
 			rewrite()
 			newest.writer, newest.key, newest.value = s, append(newest.key[:0], key...), append(newest.value[:0], v.plain()...)
-		} else if v.plain()[0] != flagValue && newest.value[0] == flagValue {
-			newest.value[0] = flagReplaces
+		} else {
+			newest.value[0] = mergeFlags(v.plain()[0], newest.value[0])
 		}
 		newest.prev.HasVersions = v[0]&headNewKey == 0
 	})

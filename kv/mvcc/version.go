@@ -6,18 +6,48 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 )
 
-// The flags byte of a version. storage.Engine.EndBound relies on flagValue being the only 0.
+// The flags byte of a version says what its transaction has done to the row. storage.Engine.EndBound relies on these numbers.
 const (
-	flagValue     = 0
-	flagTombstone = 1
-	flagReplaces  = 2
+	flagValue     = 0 // inserted it, or updated it under a lock that lets others keep FOR KEY SHARE
+	flagTombstone = 1 // deleted it
+	flagReplaces  = 2 // deleted it, and inserted another row with the same key
+	// flagExclusive is like flagValue, but the transaction had the lock FOR UPDATE. So it may have changed a unique key.
+	flagExclusive = storage.ExclusiveHead
 )
+
+// flagsOf returns the flags of a transaction's write. strength is that of its lock on the key.
+func flagsOf(deleted, replaces bool, strength kv.LockStrength) byte {
+	switch {
+	case deleted:
+		return flagTombstone
+	case replaces:
+		return flagReplaces
+	case strength == kv.LockUpdate:
+		return flagExclusive
+	}
+	return flagValue
+}
+
+// endsRow reports whether a version with these flags ends the row of the previous version.
+func endsRow(flags byte) bool { return flags == flagTombstone || flags == flagReplaces }
+
+// mergeFlags returns the flags of one version that stands for two consecutive writes of a transaction.
+func mergeFlags(earlier, later byte) byte {
+	switch {
+	case endsRow(later) || earlier == flagValue:
+		return later
+	case endsRow(earlier):
+		return flagReplaces
+	}
+	return flagExclusive
+}
 
 // versionOverhead is the length of an engine key without the user key.
 const versionOverhead = 10
@@ -107,7 +137,7 @@ func isTombstone(v []byte) bool {
 
 // payload returns the value of a version. deleted is set for a tombstone.
 func payload(ek, v []byte) (value []byte, deleted bool, err error) {
-	if len(v) == 0 || v[0] > flagReplaces || v[0] == flagTombstone && len(v) != 1 {
+	if len(v) == 0 || v[0] > flagExclusive || v[0] == flagTombstone && len(v) != 1 {
 		return nil, false, corruptValue(ek, v)
 	}
 	return v[1:], v[0] == flagTombstone, nil
@@ -134,10 +164,17 @@ func Put(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Ne
 	putValue(w, key, ts, flagValue, value, prev, d)
 }
 
-// Replace is like Put for a transaction that has deleted the key and has then inserted it again. Only Cursor.RowEnd notices the
-// difference.
-func Replace(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Newest, d *Stats) {
-	putValue(w, key, ts, flagReplaces, value, prev, d)
+// Commit is Put or Delete for a write of a transaction. The version also records what Cursor.ChangesSince needs.
+func Commit(w *storage.Batch, o *kv.Op, ts hlc.Timestamp, prev Newest, d *Stats) {
+	putVersion(w, o.Key, ts, flagsOf(o.Kind == kv.OpDelete, o.Replaces(), o.Lock), o.Value, prev, d)
+}
+
+func putVersion(w *storage.Batch, key keys.Key, ts hlc.Timestamp, flags byte, value []byte, prev Newest, d *Stats) {
+	if flags == flagTombstone {
+		Delete(w, key, ts, prev, d)
+	} else {
+		putValue(w, key, ts, flags, value, prev, d)
+	}
 }
 
 func putValue(w *storage.Batch, key keys.Key, ts hlc.Timestamp, flags byte, value []byte, prev Newest, d *Stats) {
@@ -146,26 +183,40 @@ func putValue(w *storage.Batch, key keys.Key, ts hlc.Timestamp, flags byte, valu
 	d.addVersion(key, len(value), prev.isValue())
 }
 
-// RowEnd returns the first timestamp above since at which key was deleted or replaced, or zero if all later versions are updates.
-// The intent of a transaction that is known to have committed counts as a version. Range tombstones do not count.
-func (c *Cursor) RowEnd(key keys.Key, since hlc.Timestamp) (end hlc.Timestamp, err error) {
+// RowChanges sums up what transactions have done to a row since a reader has seen it.
+type RowChanges struct {
+	// End is the first timestamp at which the row was deleted or replaced, or zero if it was only updated.
+	End hlc.Timestamp
+	// Exclusive says that a transaction has updated the row under the lock FOR UPDATE.
+	Exclusive bool
+}
+
+// ChangesSince sums up the versions of key above a timestamp. The intent of a transaction that is known to have committed counts as a
+// version. Range tombstones do not count.
+func (c *Cursor) ChangesSince(key keys.Key, since hlc.Timestamp) (changes RowChanges, err error) {
+	note := func(ts hlc.Timestamp, flags byte) {
+		if ts > since && endsRow(flags) {
+			changes.End = ts
+		}
+		changes.Exclusive = changes.Exclusive || ts > since && flags == flagExclusive
+	}
 	i, _, err := c.intent(key)
 	if err != nil {
-		return 0, err
+		return changes, err
 	}
 	if i != nil && len(i.Writes) > 0 {
-		if w, ts := c.committedWrite(i); w != nil && ts > since && (w.Deleted || w.Replaces) {
-			end = ts
+		if w, ts := c.committedWrite(i); w != nil {
+			note(ts, w.flags())
 		}
 	}
 	err = c.eachVersion(key, func(ts hlc.Timestamp, v []byte) (bool, error) {
 		ts, v, err := c.interpret(key, ts, v, committedOnly)
-		if v != nil && ts > since && v[0] != flagValue {
-			end = ts
+		if v != nil {
+			note(ts, v[0])
 		}
 		return v == nil || ts > since, err
 	})
-	return end, err
+	return changes, err
 }
 
 // Delete writes a tombstone. Its parameters are those of Put. It writes one even if the key has no versions.

@@ -20,7 +20,7 @@ type recentVersions struct {
 	floor hlc.Maximum
 }
 
-// recentSlot has the bound for all versions, and the bound for those whose head is not zero (Batch.PutVersion).
+// recentSlot has the bound for all versions, and the bound for those that may end a row (Engine.EndBound).
 type recentSlot struct{ all, ends hlc.Maximum }
 
 func (r *recentVersions) slot(key keys.Key) *recentSlot {
@@ -30,7 +30,7 @@ func (r *recentVersions) slot(key keys.Key) *recentSlot {
 func (r *recentVersions) add(key keys.Key, ts hlc.Timestamp, value []byte) {
 	s := r.slot(key)
 	s.all.Raise(ts)
-	if len(value) > 0 && value[0] != 0 {
+	if len(value) > 0 && value[0] != 0 && value[0] != ExclusiveHead {
 		s.ends.Raise(ts)
 	}
 }
@@ -47,8 +47,11 @@ func (e *Engine) VersionBound(key keys.Key) hlc.Timestamp {
 	return max(e.recent.slot(key).all.Load(), e.recent.floor.Load())
 }
 
-// EndBound is like VersionBound, but covers only the versions whose first byte is not 0. In package mvcc, these are tombstones,
-// replacements and spilled versions.
+// ExclusiveHead is the first byte of a version that was written under the strongest lock (package mvcc).
+const ExclusiveHead = 3
+
+// EndBound is like VersionBound, but covers only the versions whose first byte is neither 0 nor ExclusiveHead. In package mvcc, these are
+// tombstones, replacements and spilled versions.
 func (e *Engine) EndBound(key keys.Key) hlc.Timestamp {
 	if e.rows == nil {
 		return hlc.Max

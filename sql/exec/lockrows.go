@@ -2,15 +2,12 @@ package exec
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/longbytes"
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/run"
-	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -253,70 +250,24 @@ func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
 	return l.r.ChangedSinceMark(key)
 }
 
-// shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, a newer version with the same keys does not count as a change: the query
-// returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the ascending positions in ks of the rows that
-// are missing or have other keys. These include the rows that change while it waits, because their writer has locked them FOR UPDATE.
+// shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, an update that could have run beside this lock does not count as a change: the query
+// returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the ascending positions in ks of the other rows.
+// They are gone, or a transaction has updated them under the lock FOR UPDATE, as each change of a key does.
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
-	t := l.r.AtSnapshot()
-	var newer []int
-	waitedSince := hlc.Max
-	share := func(lock txn.Locking) error {
-		return t.AtNewest().GetMany(l.r.Ctx, ks, lock, func(i int, value []byte, ts hlc.Timestamp) error {
-			if ts > waitedSince {
-				changed = append(changed, i)
-			} else if value == nil || ts > l.snapshot {
-				newer = append(newer, i)
-			}
-			return nil
-		})
+	reads := make([]txn.Read, len(ks))
+	for i, key := range ks {
+		reads[i] = txn.Read{Key: key, Lock: lock, NoValue: true}
 	}
-	atOnce := lock
-	if lock.Wait == kv.WaitBlock {
-		atOnce.Wait = kv.WaitError
-	}
-	err = share(atOnce)
-	if _, busy := errors.AsType[*kv.LockNotAvailableError](err); busy && lock.Wait == kv.WaitBlock {
-		waitedSince, newer = t.AtNewest().ReadTimestamp(), nil
-		err = share(lock)
-	}
-	if err != nil {
+	t := l.r.AtSnapshot().AtNewest()
+	if err := t.From.ReadKeys(l.r.Ctx, t.At, reads, txn.KeyOptions{}); err != nil {
 		return nil, err
 	}
-	for _, i := range newer {
-		table := l.tableWith(ks[i])
-		var old, row types.Row
-		read := func(t run.Txn, lock txn.Locking) (types.Row, error) {
-			value, ok, err := t.Get(l.r.Ctx, ks[i], lock)
-			if !ok || err != nil {
-				return nil, err
-			}
-			row := make(types.Row, len(table.Columns))
-			return row, l.r.DecodeKeys(table, row, ks[i], longbytes.Clone(value), table.InKey)
-		}
-		if row, err = read(t.AtNewest(), lock); err != nil {
-			return nil, err
-		}
-		if old, err = read(t, txn.Locking{}); err != nil {
-			return nil, err
-		}
-		if old == nil || row == nil || write.ChangesKeys(table, old, row) {
+	for i := range reads {
+		if !reads[i].Found || reads[i].Exclusive {
 			changed = append(changed, i)
 		}
 	}
-	slices.Sort(changed)
 	return changed, nil
-}
-
-// tableWith returns the table or partition of a locked row.
-func (l *lockRowsOp) tableWith(key []byte) *catalog.Table {
-	for _, s := range l.n.Sources {
-		for _, t := range s.Tables {
-			if t.Table.ID == run.TableOf(key) {
-				return t.Table
-			}
-		}
-	}
-	panic(run.InternalError("no description of table %d, whose row is locked", run.TableOf(key)))
 }
 
 // recheckRow evaluates the query for the newest version of row i of the input batch. It returns nil if that version does not

@@ -15,7 +15,6 @@ import (
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tscache"
-	"github.com/spanlite/spanlite/txn/locktable"
 )
 
 // evaluation is one attempt to execute a batch.
@@ -325,7 +324,7 @@ func (e *evaluation) op(i int) error {
 		if err := e.get(i, o); err != nil || o.Lock == kv.LockNone {
 			return err
 		}
-		return e.findRowEnd(o)
+		return e.reportChanges(i, o)
 	case kv.OpScan:
 		return e.scan(i, o)
 	case kv.OpPut, kv.OpDelete:
@@ -394,124 +393,6 @@ func (e *evaluation) op(i int) error {
 var errNoEvaluation = errors.New("participant: the operation has no evaluation")
 
 var errNeedsTxn = errors.New("participant: the operation needs a transaction")
-
-// get evaluates an OpGet.
-func (e *evaluation) get(i int, o *kv.Op) error {
-	if e.st.skipped[i] {
-		o.Found, o.Value, o.TS, o.Withheld = false, nil, hlc.Max, 0
-		return nil
-	}
-	locking := o.Lock != kv.LockNone && e.b.Txn != nil
-	ts := e.req.ReadTS
-	if locking {
-		if v := e.req.Undecided(o.Key); v != nil && !invariant.Mutated(invariant.IgnoreUndecided) {
-			e.getUndecided(o, v)
-			return nil
-		}
-		ts = hlc.Max
-	}
-	e.readOptions(&e.st.get, ts)
-	res, err := e.c.Get(o.Key, &e.st.get)
-	if err != nil {
-		if ie, ok := err.(*kv.IntentError); ok {
-			if !locking || isSpilledConflict(ie) {
-				e.st.pushTS = e.outOfTheWay()
-			} else if e.b.Wait == kv.WaitSkipLocked {
-				e.p.suspectIntent(ie.Intents[0])
-				e.st.skipped[i] = true
-				return e.get(i, o)
-			}
-		}
-		return e.withNext(i, err)
-	}
-	e.setValueIfRoom(o, res)
-	if !locking {
-		if e.req.Cache != nil && !e.together {
-			e.req.Cache.AddPoint(o.Key, e.readUpTo(), e.reader())
-		}
-		return nil
-	}
-	if o.IfAbsent {
-		if err := e.lockIfAbsent(i, o, res.Found); err != nil {
-			return err
-		}
-	}
-	o.Result = 0
-	if res.Found && res.TS == 0 {
-		o.Result = kv.OwnWrite
-	}
-	if res.Unresolved {
-		// The version that was read is still an intent. Do not set ReadTS. Then the commit checks whether the intent was
-		// resolved, before it writes the key.
-		e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
-		return nil
-	}
-	bare, deleted := !e.c.MetIntents(), !res.Found
-	if !bare {
-		// The read may have returned the transaction's own intent. But the lock needs the timestamp of the newest committed
-		// version.
-		n, err := e.c.Newest(o.Key)
-		if err != nil {
-			return err
-		}
-		o.TS, deleted = n.TS, n.Deleted
-		if res.TS == 0 && n.TS != 0 {
-			o.Result = kv.OwnWrite // also for a deletion
-		}
-	}
-	e.p.locks.SetReadTS(e.b.Txn.ID, o.Key, locktable.Read{TS: o.TS, Deleted: deleted, Bare: bare, Until: o.Until})
-	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
-	return nil
-}
-
-// findRowEnd sets PushedTS of a locking OpGet that has been evaluated.
-//
-// A hot row has a newer version for nearly each request, and to read all of these would be slow. So the engine remembers which keys may
-// have been deleted or replaced recently. It misses only versions that were written before this lease, which are below the floor of the
-// timestamp cache.
-func (e *evaluation) findRowEnd(o *kv.Op) (err error) {
-	since := o.RefreshFrom
-	o.PushedTS = 0
-	if since == 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
-		return nil
-	}
-	if e.req.NoIntents || !e.c.MetIntents() {
-		if max(e.p.r.Engine().EndBound(o.Key), e.req.Cache.Floor(), e.req.Spills.LastCommit()) <= since {
-			return nil
-		}
-	}
-	o.PushedTS, err = e.c.RowEnd(o.Key, since)
-	return err
-}
-
-// lockIfAbsent takes the lock of an OpGet with IfAbsent, whose key was just read. The latch keeps the key unchanged meanwhile.
-//
-// An absent key is locked as usual, so only one transaction can insert it. The read of an existing key relies on no lock: the
-// timestamp cache records it, so later writers commit above it, and the coordinator verifies it like a plain read (I12). The wait
-// for a writer therefore protects nothing. It only gives PostgreSQL's answer, which depends on the outcome of that writer. The
-// request waits only once for each key, because a contended row always has a next writer.
-func (e *evaluation) lockIfAbsent(i int, o *kv.Op, exists bool) (err error) {
-	p, st, t := e.p, e.st, e.b.Txn
-	proceed := true
-	if exists {
-		o.Until = 0
-		p.locks.ReleaseSince(t, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
-		if i >= st.watched {
-			var waits bool
-			if waits, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait); waits {
-				st.watched, proceed = i+1, false
-			}
-		}
-	} else {
-		o.Until = p.guarantee(t.ID, e.req.Lease.Until)
-		proceed, err = p.acquire(st, e.b, o, o.Key)
-	}
-	if proceed || err != nil {
-		return err
-	}
-	st.waiting = true
-	return replica.ErrConflict
-}
 
 // horizon returns the timestamp above which a plain read can ignore intents.
 func (e *evaluation) horizon() hlc.Timestamp {

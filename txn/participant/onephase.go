@@ -78,18 +78,10 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	// Pass 3: write.
 	for i := range e.b.Ops[:last] {
 		o := &e.b.Ops[i]
-		n := newest[i]
 		e.inOrder(o.Key, commit, t.ID)
-		switch {
-		case o.Replaces():
-			mvcc.Replace(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
-		case o.Kind == kv.OpPut:
-			mvcc.Put(e.write(), o.Key, commit, o.Value, n, &e.req.Stats)
-		default:
-			// An absent key gets a tombstone too, as if an intent were resolved. It keeps later writes above this commit, and it
-			// can mark a moved row (keys.Moved).
-			mvcc.Delete(e.write(), o.Key, commit, n, &e.req.Stats)
-		}
+		// The deletion of an absent key writes a tombstone too, as if an intent were resolved. It keeps later writes above this commit,
+		// and it can mark a moved row (keys.Moved).
+		mvcc.Commit(e.write(), o, commit, newest[i], &e.req.Stats)
 	}
 	if hasRecord {
 		e.write().Clear(keys.TxnRecord(e.b.Ops[last].Key, t.ID))

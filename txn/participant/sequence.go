@@ -54,6 +54,8 @@ type request struct {
 	newest []mvcc.Newest
 	// skipped[i] is true if operation i was skipped (SKIP LOCKED).
 	skipped []bool
+	// ends[i] is the timestamp at which the row of operation i has ended, if the operation therefore takes no lock (endBeforeWait).
+	ends []hlc.Timestamp
 	// bases[i] is the position in Rows at which the results of operation i begin. It is needed if the evaluation starts again.
 	bases   []base
 	started bool
@@ -108,14 +110,14 @@ func (st *request) begin(b *kv.Batch) {
 	}
 	st.started = true
 	st.bases = st.bases[:0]
-	st.skipped = st.skipped[:0]
+	st.skipped, st.ends = st.skipped[:0], st.ends[:0]
 	for i := range b.Ops {
 		var at base
 		if r := b.Ops[i].Rows; r != nil {
 			at = base{len(r.Buf), r.Count}
 		}
 		st.bases = append(st.bases, at)
-		st.skipped = append(st.skipped, false)
+		st.skipped, st.ends = append(st.skipped, false), append(st.ends, 0)
 	}
 }
 
@@ -217,7 +219,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 			if until == 0 && !o.IfAbsent {
 				until = p.guarantee(b.Txn.ID, req.Lease.Until)
 			}
-			if ok, err = p.sequenceLock(req, c, o, until); p.suspectHolder(err) && b.Wait == kv.WaitSkipLocked {
+			if ok, err = p.sequenceLock(req, c, i, until); p.suspectHolder(err) && b.Wait == kv.WaitSkipLocked {
 				ok, st.skipped[i] = true, true
 			}
 		case o.Kind.RowUse() == kv.WritesRow:
@@ -230,11 +232,14 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	return true, nil
 }
 
-// sequenceLock is Sequence for a locking OpGet, whose lock is guaranteed until the given time.
-func (p *Participant) sequenceLock(req *replica.Request, c *mvcc.Cursor, o *kv.Op, until hlc.Timestamp) (ok bool, err error) {
-	b, st := req.Batch, stateOf(req)
+// sequenceLock is Sequence for the locking OpGet with the index i, whose lock is guaranteed until the given time.
+func (p *Participant) sequenceLock(req *replica.Request, c *mvcc.Cursor, i int, until hlc.Timestamp) (ok bool, err error) {
+	b, st, o := req.Batch, stateOf(req), &req.Batch.Ops[i]
 	if err := p.checkAlive(b.Txn); err != nil {
 		return false, err
+	}
+	if st.ends[i], err = p.endBeforeWait(req, o); st.ends[i] != 0 || err != nil {
+		return err == nil, err
 	}
 	if ok, err = p.passSpilledLock(req, c, o, o.Key, b.Wait); !ok || o.IfAbsent { // lockIfAbsent must read the key first
 		return ok, err
@@ -317,7 +322,7 @@ func (p *Participant) Wait(ctx context.Context, req *replica.Request) error {
 	return ctx.Err()
 }
 
-// errPassed ends the wait of a read whose push has succeeded.
+// errPassed ends the wait of a read whose push has succeeded, or whose row has ended.
 var errPassed = errors.New("participant: the read can pass the intent")
 
 // waitInQueue waits in the lock table, and pushes the holder from time to time. met is as in request.
@@ -326,9 +331,12 @@ func (p *Participant) waitInQueue(ctx context.Context, req *replica.Request, st 
 		LockTimeout: time.Duration(req.Batch.LockTimeoutMicros) * time.Microsecond,
 		Push: func(ctx context.Context, b locktable.Blocker) (err error) {
 			var passed bool
-			if len(met) > 1 {
+			switch {
+			case p.endedInQueue(req, b.Key):
+				passed = true
+			case len(met) > 1:
 				passed, err = p.pushAll(ctx, req, st, met)
-			} else {
+			default:
 				passed, err = p.push(ctx, req, st, b)
 			}
 			if met = nil; passed && err == nil {

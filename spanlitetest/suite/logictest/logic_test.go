@@ -90,8 +90,9 @@ func TestIsolationCluster(t *testing.T) {
 	config := threeNodes(t)
 	// The leases must stay in place. After a transfer, recent writes are uncertain for older snapshots, and a read may fail.
 	require.NoError(t, exec(t.Context(), connect(t.Context(), t, config), "ALTER SYSTEM SET spanlite.lease_preferences = 'node=1'"))
+	require.NoError(t, exec(t.Context(), connect(t.Context(), t, config), "ALTER SYSTEM SET max_prepared_transactions = 10"))
 	for _, name := range []string{"isolation_rc", "isolation_rr", "isolation_ser", "for_update_rc", "moved_rows_rc", "row_identity_rc", "unique_waits_rc",
-		"changed_keys_rc", "savepoint_locks", "exclusion", "merge"} {
+		"changed_keys_rc", "late_locks_rc", "savepoint_locks", "exclusion", "merge"} {
 		t.Run(name, func(t *testing.T) { runFile(t, config, "testdata/logic/"+name+".test", name, plain, "") })
 	}
 }

@@ -113,11 +113,9 @@ func newGenerator(seed uint64, off []Feature) *generator {
 	// At REPEATABLE READ, a new row cannot take a key that its snapshot shows in another row.
 	g.off = append(g.off, oneOf(g, []Feature{repeatableRead}, []Feature{repeatableRead}, []Feature{deletes, keyUpdates, uniqueUpdates},
 		[]Feature{inserts, reinserts, doNothing, doUpdate, doUpdateWhere, merges, keyUpdates, uniqueUpdates})...)
-	// To FOR KEY SHARE, PostgreSQL counts an update as a change of the key if a lock FOR UPDATE has preceded it. Spanlite counts it if
-	// FOR KEY SHARE has waited for such a lock.
-	g.off = append(g.off, oneOf(g, keyShare, keyShare, forUpdate))
 	if g.on(repeatableRead) {
-		g.off = append(g.off, oneOf(g, []Feature{keyShare, foreignKeys}, []Feature{forUpdate, keyUpdates, uniqueUpdates})...)
+		// PostgreSQL also refuses a referenced row that was updated under the lock FOR UPDATE, although it still has its key.
+		g.off = append(g.off, oneOf(g, []Feature{foreignKeys}, []Feature{forUpdate, keyUpdates, uniqueUpdates})...)
 		g.off = append(g.off, skipLocked, noWait) // PostgreSQL fails at a changed row before it looks at the row's lock
 	}
 	if g.serializable = g.on(serializable) && g.oneIn(5); g.serializable {

@@ -240,7 +240,7 @@ func (q *constraintQueue) queueActions(w *plan.TableWrite, old, row types.Row) e
 	for _, in := range t.Inbound {
 		child := w.Related[in.Table]
 		if child == nil {
-			if row == nil || ChangesKeys(t, old, row) { // one of these is the referenced key
+			if row == nil || changesKeys(t, old, row) { // one of these is the referenced key
 				return unreadableChild(t, in)
 			}
 			continue

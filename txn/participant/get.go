@@ -1,0 +1,174 @@
+package participant
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/mvcc"
+	"github.com/spanlite/spanlite/kv/replica"
+	"github.com/spanlite/spanlite/txn/locktable"
+)
+
+// This file evaluates the reads of single keys, with and without locks. txn/moved.go explains why a locking read asks whether its row
+// has ended.
+
+// get evaluates an OpGet.
+func (e *evaluation) get(i int, o *kv.Op) error {
+	if e.st.skipped[i] {
+		o.Found, o.Value, o.TS, o.Withheld = false, nil, hlc.Max, 0
+		return nil
+	}
+	if end := e.st.ends[i]; end != 0 {
+		o.Found, o.Value, o.TS, o.Withheld, o.Result = false, nil, end, 0, kv.Unlocked
+		e.p.locks.ReleaseSince(e.b.Txn, keys.Span{Start: o.Key}, o.Seq) // an earlier attempt may have got the lock
+		return nil
+	}
+	locking := o.Lock != kv.LockNone && e.b.Txn != nil
+	ts := e.req.ReadTS
+	if locking {
+		if v := e.req.Undecided(o.Key); v != nil && !invariant.Mutated(invariant.IgnoreUndecided) {
+			e.getUndecided(o, v)
+			return nil
+		}
+		ts = hlc.Max
+	}
+	e.readOptions(&e.st.get, ts)
+	res, err := e.c.Get(o.Key, &e.st.get)
+	if err != nil {
+		if ie, ok := err.(*kv.IntentError); ok {
+			if !locking || isSpilledConflict(ie) {
+				e.st.pushTS = e.outOfTheWay()
+			} else if e.b.Wait == kv.WaitSkipLocked {
+				e.p.suspectIntent(ie.Intents[0])
+				e.st.skipped[i] = true
+				return e.get(i, o)
+			}
+		}
+		return e.withNext(i, err)
+	}
+	e.setValueIfRoom(o, res)
+	if !locking {
+		if e.req.Cache != nil && !e.together {
+			e.req.Cache.AddPoint(o.Key, e.readUpTo(), e.reader())
+		}
+		return nil
+	}
+	o.Result = 0
+	if o.IfAbsent {
+		if err := e.lockIfAbsent(i, o, res.Found); err != nil {
+			return err
+		}
+	}
+	if res.Found && res.TS == 0 {
+		o.Result |= kv.OwnWrite
+	}
+	if res.Unresolved {
+		// The version that was read is still an intent. Do not set ReadTS. Then the commit checks whether the intent was
+		// resolved, before it writes the key.
+		e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
+		return nil
+	}
+	bare, deleted := !e.c.MetIntents(), !res.Found
+	if !bare {
+		// The read may have returned the transaction's own intent. But the lock needs the timestamp of the newest committed
+		// version.
+		n, err := e.c.Newest(o.Key)
+		if err != nil {
+			return err
+		}
+		o.TS, deleted = n.TS, n.Deleted
+		if res.TS == 0 && n.TS != 0 {
+			o.Result |= kv.OwnWrite // also for a deletion
+		}
+	}
+	e.p.locks.SetReadTS(e.b.Txn.ID, o.Key, locktable.Read{TS: o.TS, Deleted: deleted, Bare: bare, Until: o.Until})
+	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
+	return nil
+}
+
+// reportChanges tells the locking OpGet with the index i what has happened to its row since RefreshFrom. get has evaluated it.
+func (e *evaluation) reportChanges(i int, o *kv.Op) error {
+	since := o.RefreshFrom
+	o.PushedTS = e.st.ends[i]
+	if since == 0 || o.PushedTS != 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
+		return nil
+	}
+	if o.Lock != kv.LockKeyShare && !e.p.mayHaveEnded(e.req, o, !e.req.NoIntents && e.c.MetIntents()) {
+		return nil
+	}
+	changes, err := e.c.ChangesSince(o.Key, since)
+	if o.PushedTS = changes.End; changes.Exclusive && o.Lock == kv.LockKeyShare {
+		o.Result |= kv.Exclusive
+	}
+	return err
+}
+
+// mayHaveEnded reports whether the row of a locking OpGet may have been deleted or replaced since RefreshFrom.
+//
+// A hot row has a newer version for nearly each request, and to read all of these would be slow. So the engine remembers which keys may
+// have been deleted or replaced recently. It misses intents, and the versions that were written before this lease. The latter are below the
+// floor of the timestamp cache.
+func (p *Participant) mayHaveEnded(req *replica.Request, o *kv.Op, mayHaveIntent bool) bool {
+	return mayHaveIntent || max(p.r.Engine().EndBound(o.Key), req.Cache.Floor(), req.Spills.LastCommit()) > o.RefreshFrom
+}
+
+// endBeforeWait returns the timestamp at which the row of a locking OpGet has ended, if the request might otherwise wait for the key.
+// The holder has then locked a later row with the same key, which the request does not want. In all other cases, the result is zero.
+func (p *Participant) endBeforeWait(req *replica.Request, o *kv.Op) (hlc.Timestamp, error) {
+	if o.RefreshFrom == 0 || !p.mayHaveEnded(req, o, !req.NoIntents) {
+		return 0, nil
+	}
+	if _, locked := p.locks.ConflictingHolder(o.Key, req.Batch.Txn.ID, o.Lock); !locked && len(req.Spills.Pending()) == 0 {
+		return 0, nil
+	}
+	c := p.cursor(req, p.r.Engine())
+	changes, err := c.ChangesSince(o.Key, o.RefreshFrom)
+	return changes.End, errors.Join(err, c.Close())
+}
+
+// endedInQueue reports whether the row for which a request waits has ended meanwhile. For example, the holder has deleted it, and an earlier
+// waiter now inserts the key. The request has no latches, so this is only a reason to start it again.
+func (p *Participant) endedInQueue(req *replica.Request, key keys.Key) bool {
+	ops := req.Batch.Ops
+	i := slices.IndexFunc(ops, func(o kv.Op) bool { return o.Kind == kv.OpGet && o.RefreshFrom != 0 && bytes.Equal(o.Key, key) })
+	if i < 0 || stateOf(req).ends[i] != 0 {
+		return false
+	}
+	c := mvcc.NewCursor(p.r.Engine(), p.r.Spills())
+	changes, err := c.ChangesSince(key, ops[i].RefreshFrom)
+	return errors.Join(err, c.Close()) == nil && changes.End != 0
+}
+
+// lockIfAbsent takes the lock of an OpGet with IfAbsent, whose key was just read. The latch keeps the key unchanged meanwhile.
+//
+// An absent key is locked as usual, so only one transaction can insert it. The read of an existing key relies on no lock: the
+// timestamp cache records it, so later writers commit above it, and the coordinator verifies it like a plain read (I12). The wait
+// for a writer therefore protects nothing. It only gives PostgreSQL's answer, which depends on the outcome of that writer. The
+// request waits only once for each key, because a contended row always has a next writer.
+func (e *evaluation) lockIfAbsent(i int, o *kv.Op, exists bool) (err error) {
+	p, st, t := e.p, e.st, e.b.Txn
+	proceed := true
+	if exists {
+		o.Until, o.Result = 0, kv.Unlocked
+		p.locks.ReleaseSince(t, keys.Span{Start: o.Key}, o.Seq) // the request may have got the lock from the key's inserter
+		if i >= st.watched {
+			var waits bool
+			if waits, err = p.locks.WatchWriters(&st.waiter, o.Key, t, e.b.Wait); waits {
+				st.watched, proceed = i+1, false
+			}
+		}
+	} else {
+		o.Until = p.guarantee(t.ID, e.req.Lease.Until)
+		proceed, err = p.acquire(st, e.b, o, o.Key)
+	}
+	if proceed || err != nil {
+		return err
+	}
+	st.waiting = true
+	return replica.ErrConflict
+}
