@@ -194,6 +194,23 @@ func rollsBackSubtransaction(sched schedule, step int) bool {
 		strings.Contains(fmt.Sprint(sched.schema, sched.steps[:step]), "exception when")
 }
 
+// startsOver reports whether the subject has sent a waiter behind a later one, while PostgreSQL has kept their order. This is how a deadlock
+// shows if its victim is the first statement of a transaction, because the node repeats that statement (docs/sql.md).
+func startsOver(want, got outcome) bool {
+	for i := 1; i < min(len(want.frames), len(got.frames)); i++ {
+		before, now := &got.frames[i-1], &got.frames[i]
+		for first := range sessionsMax {
+			for second := range sessionsMax {
+				if before.states[second].blockers.has(first) && want.frames[i].states[second].blockers.has(first) &&
+					before.states[first].waits() && now.states[first].blockers.has(second) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
 // endsAsDocumented reports whether the subject has only waited differently from PostgreSQL, in one of the ways that docs/compatibility.md
 // describes. A run ends at its first difference, so this is in the last frame.
 func endsAsDocumented(sched schedule, want, got outcome) bool {
@@ -214,11 +231,9 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 			return true // the keys of a row are checked together
 		case expected.waits() && !s.waits() && rollsBackSubtransaction(sched, g.step):
 			return true // PostgreSQL keeps waiting for a row that is free
-		case s.code == deadlockDetected && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps)):
-			return true
 		}
 	}
-	return false
+	return (deadlock || startsOver(want, got)) && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps))
 }
 
 // differ returns the kind of difference between two frames, or "".

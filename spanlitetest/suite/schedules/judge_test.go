@@ -78,3 +78,13 @@ func TestWithoutWaitEndsEachTransaction(t *testing.T) {
 	sched := schedule{steps: []step{{0, leaf("begin;")}, {0, leaf("select 1;")}, {0, leaf("commit;")}}}
 	require.Equal(t, []step{{0, leaf("begin;")}, {0, leaf("rollback;")}}, sched.withoutWait(2).withoutWait(1).steps)
 }
+
+func TestQueueKeepsItsOrderWithoutEarlyLocks(t *testing.T) {
+	queue := states(state{}, state{blockers: a}, state{blockers: a | b})
+	want := outcome{frames: []frame{queue, queue}}
+	got := outcome{frames: []frame{queue, states(state{}, state{blockers: a | c}, state{blockers: a})}}
+	update := func(set string) schedule { return schedule{steps: []step{{0, leaf("update tag set %s = 1;", set)}}} }
+	require.True(t, endsAsDocumented(update("k"), want, got))
+	require.False(t, endsAsDocumented(update("v"), want, got))
+	require.False(t, endsAsDocumented(update("k"), want, want))
+}
