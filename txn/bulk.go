@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"math/bits"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -39,36 +40,64 @@ type backgroundSpill struct {
 }
 
 // checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none. It first waits for any
-// transaction that is changing the key's row. If the key is then gone, it sends the refused writes again.
+// transaction that is changing the key's row. If the key is then gone, it sends the refused write again.
+//
+// That transaction has often freed the other keys too, so one request should repeat all refused writes. But each key may also have its own
+// writer, and such a request after each wait would take quadratic time. So only the waits number 1, 2, 4, 8 and so on are followed by one.
 func (r *reading) checkInserted(ctx context.Context, ops []kv.Op) error {
-	var refused []kv.Op
+	t, refused := r.t, refusedWrites(ops)
+	for waits := uint(1); len(refused) > 0; waits++ {
+		first := refused[0]
+		read := kv.Op{Key: first.Key, Seq: first.Seq}
+		if err := r.awaitClaimedKey(ctx, &read, t.bulk.by); err != nil {
+			return err
+		}
+		if read.Found {
+			if first.TS != 0 { // the key may have got a newer version since the refusal
+				first.TS = max(first.TS, read.TS)
+			}
+			return r.duplicate(ctx, &first)
+		}
+		again := refused[:1]
+		if bits.OnesCount(waits) == 1 {
+			again = refused
+		}
+		slices.SortFunc(again, func(a, b kv.Op) int { return bytes.Compare(a.Key, b.Key) })
+		writeTS, err := t.db.sendWrites(ctx, t.meta, t.opts.LockTimeout.Microseconds(), again, false)
+		if err := t.noteSpillAnswers(again, writeTS, err); err != nil {
+			return err
+		}
+		still := refusedWrites(again)
+		refused = refused[len(again)-len(still):]
+		copy(refused, still)
+	}
+	return nil
+}
+
+// refusedWrites returns copies of the writes whose keys exist, the earliest first.
+func refusedWrites(ops []kv.Op) (refused []kv.Op) {
 	for i := range ops {
 		if ops[i].Result&kv.Exists != 0 {
 			refused = append(refused, ops[i])
 		}
 	}
-	if len(refused) == 0 {
-		return nil
-	}
-	t, first := r.t, slices.MinFunc(refused, func(a, b kv.Op) int { return cmp.Compare(a.Seq, b.Seq) })
-	read := kv.Op{Key: first.Key, Seq: first.Seq}
-	if err := r.awaitRowWriter(ctx, &read, t.bulk.by); err != nil {
-		return err
-	}
-	if !read.Found {
-		writeTS, err := t.db.sendWrites(ctx, t.meta, t.opts.LockTimeout.Microseconds(), refused, false)
-		return t.applySpillResults(ctx, refused, writeTS, err)
-	}
+	slices.SortFunc(refused, func(a, b kv.Op) int { return cmp.Compare(a.Seq, b.Seq) })
+	return refused
+}
+
+// duplicate returns the error for a refused write whose key still exists.
+func (r *reading) duplicate(ctx context.Context, w *kv.Op) error {
+	t := r.t
 	// The error reveals the row, so the isolation level decides as for a locking read.
-	if err := r.catchUp(ctx, first.TS, first.Key, false); err != nil {
+	if err := r.catchUp(ctx, w.TS, w.Key, false); err != nil {
 		return err
 	}
 	// The transaction can continue after a rollback to a savepoint. The leaseholder has not recorded this read.
-	if first.TS != 0 && t.meta.Isolation != kv.ReadCommitted {
-		r.noteRead(first.Key, nil)
-		t.noteLagging(laggingRead{span: keys.Span{Start: first.Key}, upTo: first.TS})
+	if w.TS != 0 && t.meta.Isolation != kv.ReadCommitted {
+		r.noteRead(w.Key, nil)
+		t.noteLagging(laggingRead{span: keys.Span{Start: w.Key}, upTo: w.TS})
 	}
-	return t.bulk.by.Duplicate(ctx, bytes.Clone(first.Key), bytes.Clone(first.Value))
+	return t.bulk.by.Duplicate(ctx, bytes.Clone(w.Key), bytes.Clone(w.Value))
 }
 
 // spillInBackground is like spill, but does not wait for the answers.
@@ -96,7 +125,7 @@ func (t *Txn) spillInBackground(ctx context.Context) error {
 // inFlight reports whether the spill in the background may write a key that ops read.
 func (u *bulkWrites) inFlight(ops []kv.Op) bool {
 	for i := 0; u.spilling != nil && i < len(ops); i++ {
-		if overlapsAny(u.spilling.spans, ops[i].Span()) {
+		if ops[i].Span().OverlapsAny(u.spilling.spans) {
 			return true
 		}
 	}

@@ -111,6 +111,55 @@ func TestInsertMeetsOthers(t *testing.T) {
 	}
 }
 
+// TestInsertAfterManyWriters loads keys that are freed one by one, each during the wait for it. The repeated writes must not be quadratic.
+func TestInsertAfterManyWriters(t *testing.T) {
+	const n = 64
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	by := &freeingClaimant{free: func(k []byte) error {
+		other := c.db.Begin(committed)
+		defer other.Close()
+		if err := other.Delete(ctx, k); err != nil {
+			return err
+		}
+		return other.Commit(ctx)
+	}}
+	old, tx := c.db.Begin(committed), c.db.Begin(committed)
+	defer old.Close()
+	defer tx.Close()
+	var want strings.Builder
+	for i := range n {
+		require.NoError(t, write(ctx, old, fmt.Sprintf("k%02d", i), "old"))
+		fmt.Fprintf(&want, "k%02d=own ", i)
+	}
+	require.NoError(t, old.Commit(ctx))
+	var puts atomic.Int64
+	c.inject(func(_ *member, b *kv.Batch) fault {
+		for i := range b.Ops {
+			if b.Ops[i].Kind == kv.OpPut {
+				puts.Add(1)
+			}
+		}
+		return deliver
+	})
+	for i := range n {
+		require.NoError(t, tx.Write(ctx, txn.Write{Key: key(fmt.Sprintf("k%02d", n-1-i)), Value: []byte("own"), Claimant: by, Bulk: true}))
+	}
+	require.NoError(t, tx.VerifyClaims(ctx))
+	require.NoError(t, tx.Commit(ctx))
+	require.Equal(t, want.String(), c.now("a", "z"))
+	require.Less(t, puts.Load(), int64(10*n))
+}
+
+// freeingClaimant lets another transaction delete each existing key, at the moment when the claim waits for the key's row.
+type freeingClaimant struct {
+	existsError
+	free func(key []byte) error
+}
+
+func (f *freeingClaimant) RowKeyOf(entry, _ []byte) ([]byte, error) {
+	return key("row"), f.free(entry)
+}
+
 // existsError is the claimant of bulkClaim, and also its error.
 type existsError struct{ Key, Value []byte }
 

@@ -127,7 +127,7 @@ func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
 	r, at := t.reading(Snapshot{}), -1
 	for i := 0; i < len(ops) && at < 0 && failed.failure == nil; i++ {
 		if ops[i].Found {
-			failed.failure = r.awaitRowWriter(ctx, &ops[i], claims[i].by)
+			failed.failure = r.awaitClaimedKey(ctx, &ops[i], claims[i].by)
 			if ops[i].Found {
 				at = i
 			}
@@ -148,24 +148,46 @@ func (t *Txn) noteClaimReads(ctx context.Context, ops []kv.Op) error {
 	return failed.failure
 }
 
-// awaitRowWriter repeats the read of a claim that has found its key, after the writer of the key's row has ended.
-func (r *reading) awaitRowWriter(ctx context.Context, read *kv.Op, by Claimant) error {
-	t := r.t
-	var awaited []byte
-	for {
-		b := t.extraBatch(1)
+// awaitClaimedKey repeats the read of a claim that has found its key, after the writer of the key's row has ended.
+func (r *reading) awaitClaimedKey(ctx context.Context, read *kv.Op, by Claimant) error {
+	reread := func() (row []byte, err error) {
+		b := r.t.extraBatch(1)
 		b.Ops[0] = kv.Op{Kind: kv.OpGet, Key: read.Key, Lock: kv.LockUpdate, IfAbsent: true, Seq: read.Seq}
 		if err := r.sendNow(ctx, b); err != nil {
-			return err
+			return nil, err
 		}
 		if *read = b.Ops[0]; !read.Found {
-			return nil
+			return nil, nil
 		}
-		row, err := by.RowKeyOf(read.Key, read.Value)
-		if row == nil || bytes.Equal(row, awaited) || err != nil {
-			return err
-		}
-		awaited, b = row, t.extraBatch(1)
+		return by.RowKeyOf(read.Key, read.Value)
+	}
+	row, err := reread()
+	if err != nil {
+		return err
+	}
+	return r.awaitRowWriter(ctx, row, reread)
+}
+
+// AwaitRowWriter waits for the transaction that writes the row of an index entry, and keeps no lock on the row. It then calls reread, which
+// reads the entry again and returns the key of its row, or nil if the entry is free. It repeats this if the entry has passed to another row.
+func (t *Txn) AwaitRowWriter(ctx context.Context, row []byte, reread func() (row []byte, err error)) error {
+	if t.IsTemporary(row) {
+		return nil
+	}
+	if err := t.confirmFor(ctx, []Read{{Key: row}}); err != nil {
+		return err
+	}
+	if err := t.readClaims(ctx); err != nil {
+		return err
+	}
+	return t.reading(Snapshot{}).awaitRowWriter(ctx, row, reread)
+}
+
+// awaitRowWriter is like AwaitRowWriter, but leaves the premises and claims to the caller. row may be nil.
+func (r *reading) awaitRowWriter(ctx context.Context, row []byte, reread func() ([]byte, error)) (err error) {
+	t := r.t
+	for awaited := []byte(nil); err == nil && row != nil && !bytes.Equal(row, awaited); row, err = reread() {
+		b := t.extraBatch(1)
 		b.Ops[0] = kv.Op{Kind: kv.OpGet, Key: row, Lock: kv.LockUpdate, IfAbsent: true, Seq: nextSeq(&t.meta), MaxBytes: 1}
 		if err := r.sendNow(ctx, b); err != nil {
 			return err
@@ -173,7 +195,9 @@ func (r *reading) awaitRowWriter(ctx context.Context, read *kv.Op, by Claimant) 
 		if op := &b.Ops[0]; !leftUnlocked(op) {
 			unlockBriefly(ctx, t, []kv.Op{{Kind: kv.OpUnlock, Key: row, UnlockFrom: op.Seq}})
 		}
+		awaited = row
 	}
+	return err
 }
 
 // mayCarryClaims reports whether there are claims that another request may verify.

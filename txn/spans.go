@@ -9,8 +9,8 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// joinSpans sorts spans and merges those that touch. If more than limit remain, it also joins neighbours within a table. The gap
-// between spans of different tables may be large, so these are not joined, and more than limit spans can remain.
+// joinSpans sorts spans and merges those that touch. If more than limit remain, it also joins neighbours within an index. The gap
+// between spans of different indexes may be large, so these are not joined, and more than limit spans can remain.
 func joinSpans(spans []keys.Span, limit int) []keys.Span {
 	slices.SortFunc(spans, func(a, b keys.Span) int { return bytes.Compare(a.Start, b.Start) })
 	out := spans[:0]
@@ -30,7 +30,7 @@ func joinSpans(spans []keys.Span, limit int) []keys.Span {
 	for i := 0; i < len(out); {
 		s := out[i]
 		j := i + 1
-		for ; j < len(out) && j-i < run && sameTable(s.Start, out[j].Start); j++ {
+		for ; j < len(out) && j-i < run && sameTable(s.Start, out[j].Start) && keys.SameIndex(s.Start, out[j].Start); j++ {
 			s = union(s, out[j])
 		}
 		joined = append(joined, s)
@@ -109,12 +109,6 @@ func indexSpans(ops []kv.Op) (spans []keys.Span) {
 	return spans
 }
 
-// overlapsAny reports whether a span or a single key overlaps one of the results of indexSpans.
-func overlapsAny(spans []keys.Span, s keys.Span) bool {
-	at := sort.Search(len(spans), func(i int) bool { return bytes.Compare(spans[i].End, s.Start) > 0 })
-	return at < len(spans) && spans[at].Overlaps(s)
-}
-
 // addIntents precedes the request that writes ops as intents or durable locks. The keys are copied to mem.
 func (s *storedWrites) addIntents(ops []kv.Op, mem *arena) {
 	for i := range ops {
@@ -149,7 +143,7 @@ func (s *storedWrites) spilledFrom(seq uint32) (spans []keys.Span) {
 // mayHaveSpilled reports whether a write in a span, or of a single key, may have spilled with a sequence number above seq.
 func (s *storedWrites) mayHaveSpilled(span keys.Span, seq uint32) bool {
 	for i := len(s.spills) - 1; i >= 0 && s.spills[i].lastSeq > seq; i-- {
-		if overlapsAny(s.spills[i].spans, span) {
+		if span.OverlapsAny(s.spills[i].spans) {
 			return true
 		}
 	}

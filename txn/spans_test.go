@@ -23,7 +23,7 @@ func TestStoredWritesCover(t *testing.T) {
 		s.addSpill([]kv.Op{op}, open)
 		for _, w := range written {
 			require.True(t, s.mayHaveSpilled(w.Span(), w.Seq-1))
-			require.True(t, overlapsAny(s.spilledFrom(w.Seq), w.Span()))
+			require.True(t, w.Span().OverlapsAny(s.spilledFrom(w.Seq)))
 		}
 		require.False(t, s.mayHaveSpilled(op.Span(), seq))
 		require.Less(t, len(s.spills), 6)

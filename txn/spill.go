@@ -90,13 +90,21 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	return ops, nil
 }
 
-// applySpillResults processes the results of DB.sendWrites.
-func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Timestamp, err error) error {
+// noteSpillAnswers takes the results of DB.sendWrites, except the refusals of bulk claims.
+func (t *Txn) noteSpillAnswers(ops []kv.Op, writeTS hlc.Timestamp, err error) error {
 	t.meta.WriteTS = max(t.meta.WriteTS, writeTS)
 	if err != nil {
 		return t.failed(err)
 	}
 	t.stored.noteCrowd(ops)
+	return nil
+}
+
+// applySpillResults processes the results of DB.sendWrites.
+func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Timestamp, err error) error {
+	if err := t.noteSpillAnswers(ops, writeTS, err); err != nil {
+		return err
+	}
 	if err := t.reading(Snapshot{}).checkInserted(ctx, ops); err != nil {
 		return err
 	}

@@ -31,6 +31,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"sort"
 )
 
 // Key is a key in the global key space or an engine key, depending on the context.
@@ -252,6 +253,12 @@ func (s Span) Overlaps(o Span) bool {
 		return s.Contains(o.Start)
 	}
 	return bytes.Compare(s.Start, o.End) < 0 && bytes.Compare(o.Start, s.End) < 0
+}
+
+// OverlapsAny is like Overlaps for a list. The list must be sorted and disjoint, and must have no single keys, like a result of JoinByIndex.
+func (s Span) OverlapsAny(list []Span) bool {
+	i := sort.Search(len(list), func(i int) bool { return bytes.Compare(list[i].End, s.Start) > 0 })
+	return i < len(list) && list[i].Overlaps(s)
 }
 
 // SameIndex reports whether two keys are in the same index. All keys outside of tables count as one index.

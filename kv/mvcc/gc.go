@@ -131,54 +131,30 @@ func (o *oldVersions) addGarbage(g *Garbage) {
 // CollectGarbage removes the listed versions. garbage must come from FindGarbage, or be a part of its
 // result.
 func CollectGarbage(c *Cursor, w *storage.Batch, garbage []kv.GCKey, d *Stats) error {
-	if err := c.open(); err != nil {
-		return err
-	}
-	c.unbound()
 	for i := range garbage {
-		g := &garbage[i]
-		c.key = storage.AppendKey(c.key[:0], g.Key)
-		newest := true
-		for valid := c.it.SeekPrefixGE(c.key); valid; valid = c.it.Next() {
-			if c.rangeKeys {
-				if hasPoint, _ := c.it.HasPointAndRange(); !hasPoint {
-					continue
+		g, newest := &garbage[i], true
+		err := c.eachVersion(g.Key, func(ts hlc.Timestamp, v []byte) (more bool, _ error) {
+			if g.Above < ts && ts <= g.TS {
+				w.ClearVersion(g.Key, ts)
+				d.Versions--
+				d.KeyBytes -= int64(len(c.it.Key()))
+				d.ValueBytes -= int64(len(v))
+				if isTombstone(v) {
+					d.Tombstones--
+				}
+				counted := newest || isTombstone(v)
+				if c.isVoid(ts, v) { // later writers have not seen this version
+					counted = v[0]&headNewKey != 0
+				}
+				if counted {
+					d.Keys--
 				}
 			}
-			ek := c.it.Key()
-			_, ts, err := splitVersion(ek)
-			if err != nil {
-				return err
-			}
-			if ts <= g.Above {
-				break
-			}
-			if ts > g.TS {
-				newest = false
-				continue
-			}
-			v, err := c.it.ValueAndErr()
-			if err != nil {
-				return storage.ReadError(err)
-			}
-			w.ClearVersion(g.Key, ts)
-			d.Versions--
-			d.KeyBytes -= int64(len(ek))
-			d.ValueBytes -= int64(len(v))
-			if isTombstone(v) {
-				d.Tombstones--
-			}
-			counted := newest || isTombstone(v)
-			if c.isVoid(ts, v) { // later writers have not seen this version
-				counted = v[0]&headNewKey != 0
-			}
-			if counted {
-				d.Keys--
-			}
 			newest = false
-		}
-		if err := c.it.Error(); err != nil {
-			return storage.ReadError(err)
+			return ts > g.Above, nil
+		})
+		if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -204,7 +180,7 @@ func FindDropped(c *Cursor, start, end keys.Key, threshold hlc.Timestamp, pins k
 		if t.TS > threshold || span.Start != nil && string(t.Start) == string(span.Start) {
 			continue
 		}
-		if span = t.Span; pins.Below(span, t.TS) || slices.ContainsFunc(c.Spills.pending, func(s *Spill) bool { return s.overlaps(span) }) {
+		if span = t.Span; pins.Below(span, t.TS) || slices.ContainsFunc(c.Spills.pending, func(s *Spill) bool { return span.OverlapsAny(s.Spans) }) {
 			continue
 		}
 		newer, err := c.NewestInSpan(t.Start, t.End, t.TS)

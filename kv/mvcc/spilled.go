@@ -182,7 +182,7 @@ func (c *Cursor) earliestChange(span keys.Span, after, upTo hlc.Timestamp, o *Re
 		candidates = c.Spills.pending
 	}
 	for _, s := range candidates {
-		if s.First > from || !s.overlaps(span) {
+		if s.First > from || !span.OverlapsAny(s.Spans) {
 			continue
 		}
 		s = c.latest(s)
@@ -203,7 +203,7 @@ func (c *Cursor) isUndecided(s *Spill, o *ReadOptions) bool {
 // LikelyConflicts returns the transactions whose spilled versions may stop a read of a span. It does not read the engine.
 func (c *Cursor) LikelyConflicts(span keys.Span, o *ReadOptions) (found []kv.Conflict) {
 	for _, s := range c.Spills.pending {
-		if s.overlaps(span) && c.isUndecided(s, o) {
+		if span.OverlapsAny(s.Spans) && c.isUndecided(s, o) {
 			found = append(found, s.conflict(span.Start, s.First))
 		}
 	}
@@ -311,7 +311,7 @@ type SpilledLock struct {
 
 // SpilledLock returns the lock on key, unless it belongs to the transaction except.
 func (c *Cursor) SpilledLock(key keys.Key, except kv.TxnID) (l SpilledLock, err error) {
-	if !slices.ContainsFunc(c.Spills.pending, func(s *Spill) bool { return s.Txn.ID != except && s.overlaps(keys.Span{Start: key}) }) {
+	if !slices.ContainsFunc(c.Spills.pending, func(s *Spill) bool { return s.Txn.ID != except && (keys.Span{Start: key}).OverlapsAny(s.Spans) }) {
 		return l, nil
 	}
 	err = c.eachPending(key, func(s *Spill, _ hlc.Timestamp, v spilledValue) {

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
-	"sort"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -63,12 +62,6 @@ type tag uint64
 func tagOf(id kv.TxnID) tag {
 	const oddMultiplier = 0x9e3779b97f4a7c15
 	return tag(binary.BigEndian.Uint64(id[:8])*oddMultiplier + binary.BigEndian.Uint64(id[8:]))
-}
-
-// overlaps reports whether the transaction may have versions in a span, or of a single key.
-func (s *Spill) overlaps(span keys.Span) bool {
-	i := sort.Search(len(s.Spans), func(i int) bool { return bytes.Compare(s.Spans[i].End, span.Start) > 0 })
-	return i < len(s.Spans) && s.Spans[i].Overlaps(span)
 }
 
 // Within returns the part of s for the keys in a span.
@@ -178,9 +171,18 @@ func (t *Spills) With(changes ...SpillChange) *Spills {
 // Within returns the changes that give another range the Spills for the keys in a span.
 func (t *Spills) Within(span keys.Span) (changes []SpillChange) {
 	for _, s := range t.all {
-		if s.overlaps(span) {
+		if span.OverlapsAny(s.Spans) {
 			changes = append(changes, SpillChange{Spill: s.Within(span)})
 		}
+	}
+	return changes
+}
+
+// RemovalsWithin returns the changes that remove the keys in a span from the Spills.
+func (t *Spills) RemovalsWithin(span keys.Span) []SpillChange {
+	changes := t.Within(span)
+	for i := range changes {
+		changes[i].Removed = true
 	}
 	return changes
 }

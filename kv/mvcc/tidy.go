@@ -90,11 +90,7 @@ func Tidy(r storage.Reader, w *storage.Batch, untidy *Spills, span keys.Span, d 
 		newest.prev.HasVersions = v[0]&headNewKey == 0
 	})
 	rewrite()
-	changes := untidy.Within(done)
-	for i := range changes {
-		changes[i].Removed = true
-	}
-	return changes, err
+	return untidy.RemovalsWithin(done), err
 }
 
 // eachSpilled calls fn for the versions of t's transactions in a span, until they fill a log entry. It returns the part of the span that it
@@ -102,7 +98,7 @@ func Tidy(r storage.Reader, w *storage.Batch, untidy *Spills, span keys.Span, d 
 func (t *Spills) eachSpilled(r storage.Reader, span keys.Span, fn func(keys.Key, hlc.Timestamp, spilledValue, *Spill)) (_ keys.Span, err error) {
 	first, last := hlc.Max, hlc.Timestamp(0)
 	for _, s := range t.all {
-		if s.overlaps(span) {
+		if span.OverlapsAny(s.Spans) {
 			first, last = min(first, s.First), max(last, s.Last)
 		}
 	}

@@ -65,11 +65,8 @@ func (a *applier) changeSpills(changes []mvcc.SpillChange) {
 // splitSpills removes the Spills for the right side of a split, and returns them.
 func (a *applier) splitSpills(right *kv.RangeDescriptor) []mvcc.SpillChange {
 	span := keys.Span{Start: bytes.Clone(right.Start), End: bytes.Clone(right.End)}
-	moved, removed := a.spills.Within(span), a.spills.Within(span)
-	for i := range removed {
-		removed[i].Removed = true
-	}
-	a.changeSpills(removed)
+	moved := a.spills.Within(span)
+	a.changeSpills(a.spills.RemovalsWithin(span))
 	if invariant.Mutated(invariant.SplitWithoutSpills) {
 		return nil
 	}

@@ -21,8 +21,11 @@ const (
 
 // processTidy tidies one portion of the spilled versions in a range (mvcc.Tidy).
 func (qs *queues) processTidy(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
+	if !h.holdsLease() || h.r.Frozen() {
+		return 0, nil
+	}
 	untidy := h.r.Spills().Untidy()
-	if !h.holdsLease() || h.r.Frozen() || len(untidy.All()) == 0 {
+	if len(untidy.All()) == 0 {
 		return 0, nil
 	}
 	began, due := time.Now(), h.r.Clock().Peek().Add(-tidyDelay)

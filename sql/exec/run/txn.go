@@ -49,6 +49,7 @@ type Writer interface {
 // Locker has the operations on locks that are not reads.
 type Locker interface {
 	LockKey(ctx context.Context, key []byte, lock txn.Locking) error
+	AwaitRowWriter(ctx context.Context, row []byte, reread func() (row []byte, err error)) error
 	UnlockSince(ctx context.Context, seq uint32) error
 	UnlockReads(ctx context.Context, reads []txn.Read) error
 }

@@ -49,7 +49,7 @@ func (p *pipeline) postponeOrFail(c *change, k *uniqueKey) (err error) {
 		return err
 	}
 	if !pending && k.holder != nil {
-		if err := k.awaitRowWriter(c.to.w); err != nil || k.holder == nil {
+		if err := k.awaitHolder(c.to.w); err != nil || k.holder == nil {
 			return cmp.Or(err, errKeyFreed)
 		}
 	}

@@ -158,26 +158,18 @@ func (k *uniqueKey) setHolder(w *writer, value []byte) (err error) {
 	return err
 }
 
-// awaitRowWriter waits for the transaction that writes the row of an index entry, and reads the entry again. It may be free then, because
+// awaitHolder waits for the transaction that writes the row of an index entry, and reads the entry again. It may be free then, because
 // a writer locks only the row, and changes the entries when it commits.
-func (k *uniqueKey) awaitRowWriter(w *writer) error {
+func (k *uniqueKey) awaitHolder(w *writer) error {
 	r, t := w.r, w.r.WithWrites()
-	if err := r.stopPrefetch(); err != nil {
+	if err := r.stopPrefetch(); err != nil || k.holder == nil || k.index == &w.t.Primary {
 		return err
 	}
-	for awaited := k.key; k.holder != nil && !bytes.Equal(k.holder, awaited); {
-		awaited = k.holder
-		seq := t.Meta().Seq
-		_, _, err := t.AtNewest().Get(r.Ctx, awaited, lockIfAbsent)
-		if err := cmp.Or(err, t.UnlockSince(r.Ctx, seq)); err != nil {
-			return err
-		}
+	return t.AwaitRowWriter(r.Ctx, k.holder, func() ([]byte, error) {
 		value, _, err := t.Get(r.Ctx, k.key, reserveKey)
-		if err := cmp.Or(err, k.setHolder(w, value)); err != nil {
-			return err
-		}
-	}
-	return nil
+		err = cmp.Or(err, k.setHolder(w, value))
+		return k.holder, err
+	})
 }
 
 // keyLedger has the keys that a batch has written since lockKeys: true for those that it has taken, and false for those that it has

@@ -227,7 +227,7 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 		if err := cmp.Or(err, k.setHolder(to.w, value)); err != nil {
 			return err
 		}
-		if err := k.awaitRowWriter(to.w); err != nil {
+		if err := k.awaitHolder(to.w); err != nil {
 			return err
 		} else if k.holder != nil {
 			return to.w.duplicate(k.index, row)
@@ -250,35 +250,30 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 }
 
 // skip decides DO NOTHING for the existing key hit, which has the given value. It returns errSkipped if the key still exists
-// after the present writer of its row has ended. A writer locks only the row, and changes the index entries when it commits.
+// after the present writer of its row has ended. It cannot use awaitHolder, because upsert must release its locks before it waits.
 func (o *upserter) skip(to upsertTarget, hit *uniqueKey, value []byte) error {
 	if hit.index == &to.w.t.Primary {
 		return errSkipped
 	}
-	rowKey, err := to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, longbytes.Clone(value))
-	if err != nil {
+	k := *hit
+	if err := k.setHolder(to.w, value); err != nil {
 		return err
 	}
-	if bytes.Equal(rowKey, o.awaited) {
+	row := k.holder
+	if bytes.Equal(row, o.awaited) {
 		return errSkipped // the entry was read after the wait for the writer
 	}
-	if _, _, err := o.rowOfEntry(to, rowKey); err != nil {
+	if _, _, err := o.rowOfEntry(to, row); err != nil {
 		return err
 	}
-	value, ok, err := o.get(hit.key, lockIfAbsent)
-	if err != nil {
+	value, _, err := o.get(k.key, lockIfAbsent)
+	if err := cmp.Or(err, k.setHolder(to.w, value)); err != nil {
 		return err
 	}
-	if ok {
-		now, err := to.w.codec.RowKeyOfEntry(nil, hit.index, hit.key, value)
-		if err != nil {
-			return err
-		}
-		if bytes.Equal(now, rowKey) {
-			return errSkipped
-		}
+	if bytes.Equal(k.holder, row) {
+		return errSkipped
 	}
-	o.awaited = rowKey
+	o.awaited = row
 	return errRowIsLocked
 }
 
