@@ -8,14 +8,41 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// As in PostgreSQL, the work after the changes of a statement follows the order of the rows. The foreign keys and deferrable constraints
-// of a row come before its AFTER triggers. Changes by the actions of foreign keys add their work at the end.
+// As in PostgreSQL, the work after the changes of a statement follows the order of the rows. Changes by the actions of foreign keys add
+// their work at the end.
 //
-// Each change gets the next turn of the session, and its actions, checks and triggers carry this turn in their queues. A reference is also
-// checked before its turn, because its lock keeps a success valid. So the checks share a round trip, and then the actions share theirs.
+// PostgreSQL implements foreign keys and deferrable constraints by triggers, and fires the triggers of a row in the order of their names.
+// So a trigger "Audit" sees the rows that ON DELETE CASCADE is about to delete, and a trigger "audit" does not.
+//
+// Each change gets the next turns of the session, and its actions, checks and triggers carry their turn in their queues. Within a turn, the
+// triggers come last. A reference is also checked before its turn, because its lock keeps a success valid. So the checks share a round trip,
+// and then the actions share theirs.
 
 // lastTurn comes after all changes.
 const lastTurn = math.MaxInt
+
+// These are the beginnings of the names that PostgreSQL gives to the triggers of constraints, in their order.
+const (
+	primaryKeyTrigger = "PK_ConstraintTrigger"
+	foreignKeyTrigger = "RI_ConstraintTrigger"
+	uniqueTrigger     = "Unique_ConstraintTrigger" // also for exclusion constraints
+)
+
+// turnsPerChange counts a turn for each of these names, and one for the triggers before them.
+const turnsPerChange = 4
+
+// turnOf returns the turn of a trigger within the current change.
+func (r *State) turnOf(trigger string) int {
+	switch {
+	case trigger < primaryKeyTrigger:
+		return r.turn - 3
+	case trigger < foreignKeyTrigger:
+		return r.turn - 2
+	case trigger < uniqueTrigger:
+		return r.turn - 1
+	}
+	return r.turn
+}
 
 // queueWork queues the checks, actions and AFTER triggers of a written change. A move to another partition takes separate turns for a
 // delete, an insert, and the actions for the ancestors.
@@ -31,7 +58,7 @@ func (r *State) queueWork(c *change) error {
 		return err
 	}
 	if c.moves() {
-		r.turn++
+		r.turn += turnsPerChange
 	}
 	return r.constraints.queueAncestorActions(c)
 }
@@ -42,7 +69,7 @@ func (r *State) queueDelete(c *change) error {
 		return nil
 	}
 	c.deleteQueued = true
-	r.turn++
+	r.turn += turnsPerChange
 	if err := r.constraints.queueOwnActions(c, nil); err != nil {
 		return err
 	}
@@ -51,7 +78,7 @@ func (r *State) queueDelete(c *change) error {
 
 // queueNewRow queues the work for a row that has entered a table, or has changed within it.
 func (r *State) queueNewRow(c *change) error {
-	r.turn++
+	r.turn += turnsPerChange
 	if err := r.constraints.checkNew(c.to.w, c.replaced(), c.row); err != nil {
 		return err
 	}
@@ -64,7 +91,7 @@ func (r *State) queueNewRow(c *change) error {
 	return c.to.afterRow(catalog.TriggerUpdate, c.old, c.row, c.oldXmin)
 }
 
-// queueEvents queues AFTER triggers behind all work so far.
+// queueEvents queues AFTER STATEMENT triggers behind all work so far.
 func (r *State) queueEvents(events ...TriggerEvent) {
 	for _, e := range events {
 		e.turn = r.turn
@@ -214,6 +241,9 @@ func (q *constraintQueue) checkReferencesUpTo(turn int) error {
 
 // queueUnique queues the check of a deferrable unique or exclusion constraint, for the end of the statement or of the transaction.
 func (q *constraintQueue) queueUnique(u uniqueCheck) {
+	if u.turn = q.r.turnOf(uniqueTrigger); u.of().Constraint == 'p' {
+		u.turn = q.r.turnOf(primaryKeyTrigger)
+	}
 	// The check of an exclusion constraint evaluates its expressions. So it must not leave a security-restricted operation.
 	if x := u.of(); q.r.defers(x.ConstraintOID, x.Deferrable, x.Deferred) && !(x.Excludes() && q.r.Restricted) {
 		q.r.Deferred.uniques = append(q.r.Deferred.uniques, u)

@@ -236,7 +236,7 @@ func (q *constraintQueue) queueKey(w *writer, i int, old, row types.Row) error {
 	was, err := w.constraintKey(i, old)
 	changed := func(ords []int) bool { return !identicalIn(ords, old, row) }
 	if err == nil && (!slices.Equal(was, key) || q.repetitionMatters(&w.t.Indexes[i]) && slices.ContainsFunc(w.indexOrds, changed)) {
-		q.queueUnique(uniqueCheck{turn: q.r.turn, w: w.plan, index: i, key: key, subject: key, row: run.CloneRow(row)})
+		q.queueUnique(uniqueCheck{w: w.plan, index: i, key: key, subject: key, row: run.CloneRow(row)})
 	}
 	return err
 }

@@ -92,7 +92,7 @@ func (a *fkAction) event(action catalog.FKAction) catalog.TriggerType {
 
 // queueAction queues the action of a foreign key for a row of w's table. updated is nil if the row was deleted.
 func (q *constraintQueue) queueAction(w *plan.TableWrite, in catalog.InboundKey, old, updated types.Row) {
-	a := fkAction{turn: q.r.turn, w: w, in: in}
+	a := fkAction{turn: q.r.turnOf(foreignKeyTrigger), w: w, in: in}
 	var columns []catalog.AttNum
 	if fk := a.foreignKey(); fk != nil && fk.NotEnforced {
 		return
@@ -140,7 +140,6 @@ func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
 		if err := q.checkIndexes(w, old, row, true); err != nil {
 			return err
 		}
-		q.r.turn++ // the primary key comes before the foreign keys
 		if err := q.checkIndexes(w, old, row, false); err != nil {
 			return err
 		}
@@ -185,7 +184,7 @@ func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row
 		return nil
 	}
 	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
-	c := fkCheck{turn: q.r.turn, related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
+	c := fkCheck{turn: q.r.turnOf(foreignKeyTrigger), related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
 	if c.late || q.r.mayChangeWrittenRows() {
 		rowKey, err := w.codec.AppendRowKey(nil, row)
 		if err != nil {

@@ -49,7 +49,7 @@ type Session struct {
 	// Journal records the changed rows for replication slots.
 	Journal *journal.Writer
 
-	// turn counts the changes (after.go).
+	// turn is the last turn of the latest change (after.go).
 	turn int
 	// firing is set while a statement fires its AFTER triggers.
 	firing bool

@@ -292,13 +292,13 @@ func (t *target) afterRow(event catalog.TriggerType, old, row types.Row, xmin ui
 		if err := keep(); err != nil {
 			return err
 		}
-		e.Old, e.Row = was, is
+		e.Old, e.Row, e.turn = was, is, w.r.turnOf(g.Name)
 		if k := g.Constraint; k != nil && w.r.defers(k.OID, k.Deferrable, k.Deferred) {
 			if err := w.r.deferTrigger(e); err != nil {
 				return err
 			}
 		} else {
-			w.r.queueEvents(e)
+			w.r.events = append(w.r.events, e)
 		}
 	}
 	return nil
@@ -311,7 +311,7 @@ func (r *State) deferTrigger(e TriggerEvent) error {
 	} else if r.Restricted {
 		return errDeferredInRestricted()
 	}
-	e.turn, e.seq = r.turn, r.Txn.Meta().Seq
+	e.seq = r.Txn.Meta().Seq
 	r.toDefer = append(r.toDefer, e)
 	return nil
 }

@@ -227,3 +227,37 @@ create trigger o_1 after update on o_twice for each row execute function run('up
 create trigger o_2 after update on o_twice for each row execute function say();
 update o_twice set code = 3;
 update o_twice set code = 3 - code;
+
+-- The actions and checks of constraints run among the triggers of a row, in the order of the names that PostgreSQL gives them.
+create table n_parent (id int primary key);
+create table n_child (id int primary key, parent int references n_parent on delete cascade on update cascade);
+create table n_nulled (parent int references n_parent on delete set null on update set null);
+create function children() returns trigger language plpgsql as $$
+begin raise notice '% %: % %', tg_name, old, array(select c from n_child c order by id), array(select n from n_nulled n order by 1); return null; end $$;
+-- @each name = "Audit" | "Queue" | "Sync" | "Watch" | audit
+create trigger {name} after update or delete on n_parent for each row execute function children();
+insert into n_parent select generate_series(1, 5);
+insert into n_child select id, id from n_parent;
+insert into n_nulled table n_parent;
+delete from n_parent where id = 1;
+update n_parent set id = id + 10 where id = 2;
+update n_parent set id = id + 10 where id = 3;
+delete from n_parent where id in (4, 5);
+merge into n_parent using (values (12)) s (k) on id = k when matched then delete;
+
+-- Only a trigger with an earlier name can satisfy a constraint of its own row, at the end of the statement or of the transaction.
+create table n_ref (id int primary key);
+create table n_row (id int primary key deferrable, ref int references n_ref deferrable, code int unique deferrable, stale bool);
+create table n_plain (ref int references n_ref);
+insert into n_ref values (1);
+insert into n_row values (1, 1, 1, true);
+create function attempt(name text, mode text, event text, repair text, change text) returns text language plpgsql as $$
+begin execute format('create constraint trigger %I after %s deferrable for each row execute function run(%L)', name, event, repair); execute 'set constraints all ' || mode; execute change; set constraints all immediate; raise 'passes'; exception when others then return sqlerrm; end $$;
+-- @each name = Audit | Queue | Sync | Watch
+-- @each mode = immediate | deferred
+select attempt('{name}', '{mode}', 'insert on n_row', 'delete from n_row where stale', 'insert into n_row values (1, 1, 2)');
+select attempt('{name}', '{mode}', 'insert on n_row', 'delete from n_row where stale', 'insert into n_row values (2, 1, 1)');
+select attempt('{name}', '{mode}', 'insert on n_row', 'insert into n_ref values (2)', 'insert into n_row values (2, 2, 2)');
+select attempt('{name}', '{mode}', 'insert on n_row', 'update n_row set ref = 1', 'insert into n_row values (2, 2, 2)');
+select attempt('{name}', '{mode}', 'delete on n_ref', 'delete from n_row', 'delete from n_ref');
+select attempt('{name}', 'immediate', 'insert on n_plain', 'delete from n_plain', 'insert into n_plain values (2)');
