@@ -58,6 +58,15 @@ func (r *execution) modifyingCTEs(read bool) error {
 	return nil
 }
 
+// ChangedBeforeLock reports whether a locking clause must skip a row, because the statement or one of its functions has changed the row.
+// As in PostgreSQL, the query can neither see the new version, nor lock the old one.
+func (r *execution) ChangedBeforeLock(key []byte, lock *plan.RowLock) (bool, error) {
+	if part := r.writes.PartWithRow(key); part != nil {
+		return r.Plan.WritesBeforeLock(part, lock), nil
+	}
+	return r.ChangedSinceMark(key)
+}
+
 // fill runs the query to its end.
 func (s *cteState) fill() error {
 	s.all = true
@@ -134,6 +143,7 @@ func (s *cteState) start() error {
 		return err
 	}
 	if d, ok := s.op.(write.Operator); ok {
+		s.r.writes.Part = s.n.Plan
 		return d.Execute()
 	}
 	return nil

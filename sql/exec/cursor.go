@@ -271,6 +271,7 @@ func (c *Cursor) write() error {
 	if r.Plan.Kind != plan.KindSelect {
 		// A statement that writes does so completely, no matter how many of its rows are read.
 		d := c.root.(write.Operator)
+		r.writes.Part = r.Plan.Root
 		if err := d.Execute(); err != nil {
 			return err
 		}

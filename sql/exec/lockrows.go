@@ -238,16 +238,16 @@ func (l *lockRowsOp) follow(h *heldRow, from, to []byte) error {
 	})
 }
 
-// changedByTransaction reports whether the transaction has changed a row of the input. The changes by the WITH queries of the statement
-// do not count. Nor do those by an UPDATE or DELETE itself, which package write finds.
+// changedByTransaction reports whether the transaction has changed a row of the input. For UPDATE and DELETE, the changes by the statement
+// itself do not count, because package write finds them.
 func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
 	switch {
+	case !l.n.ForChange:
+		return l.r.ChangedBeforeLock(key, &l.n.Targets[0].RowLock)
 	case l.r.writes.HasRow(key):
 		return false, nil
-	case l.n.ForChange:
-		return l.r.writes.WrittenByFunction(key, l.lastWrite)
 	}
-	return l.r.ChangedSinceMark(key)
+	return l.r.writes.WrittenByFunction(key, l.lastWrite)
 }
 
 // shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, an update that could have run beside this lock does not count as a change: the query

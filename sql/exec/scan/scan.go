@@ -376,8 +376,8 @@ func (s *scanOp) fill() (result []byte, err error) {
 		}
 		s.pos = next
 		changed := false
-		if s.lock.NoWrite && !s.r.Plan.Writes() { // a query can neither see the new version of such a row, nor lock the old one
-			if changed, err = s.r.ChangedSinceMark(key); err != nil {
+		if s.lock.NoWrite {
+			if changed, err = s.r.engine.ChangedBeforeLock(key, s.planned.Lock); err != nil {
 				return nil, err
 			}
 		}

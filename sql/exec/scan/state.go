@@ -18,6 +18,8 @@ type Engine interface {
 	Candidates(n *plan.PTableScan) (*vectorindex.Result, error)
 	// Prefetchers returns the argument of run.ApplyCondition.
 	Prefetchers(conds []expr.Expr) []run.Prefetcher
+	// ChangedBeforeLock reports whether a locking clause must skip a row, because the transaction has changed it.
+	ChangedBeforeLock(key []byte, lock *plan.RowLock) (bool, error)
 }
 
 // State is the state that the scans of one execution share.

@@ -77,9 +77,11 @@ type State struct {
 	// schemes caches the partitioning schemes of the written tables.
 	schemes map[*catalog.Table]*partitioning.Scheme
 	// Hide means that the statement reads after it has begun to write, as it does with WITH queries that write. It must not see its
-	// own writes, so it takes a write mark (run.State.ChooseMark). written then has the keys that it has written.
+	// own writes, so it takes a write mark (run.State.ChooseMark). written then has the keys that it has written, each with its Part.
 	Hide    bool
-	written map[string]bool
+	written map[string]plan.PhysNode
+	// Part is the plan of the main query or WITH query that is writing.
+	Part plan.PhysNode
 	// first is the first part of the statement that has begun.
 	first *pipeline
 	// constraints has the checks and actions that Finish runs.
@@ -142,13 +144,16 @@ func (r *State) noteRow(key []byte) error {
 	if p := r.Plan; r.written == nil || p.Kind == plan.KindInsert && len(p.CTEs) == 0 {
 		return nil
 	}
-	r.written[string(key)] = true
+	r.written[string(key)] = r.Part
 	return r.Mem.Grow(mapEntryBytes + int64(len(key)))
 }
 
 // HasRow reports whether a part of the statement has already written or deleted the row with a key. It knows only hidden writes.
 // That suffices, because a statement with several writing parts hides all of them.
-func (r *State) HasRow(rowKey []byte) bool { return r.written[string(rowKey)] }
+func (r *State) HasRow(rowKey []byte) bool { return r.PartWithRow(rowKey) != nil }
+
+// PartWithRow is like HasRow, but returns the part, or nil.
+func (r *State) PartWithRow(rowKey []byte) plan.PhysNode { return r.written[string(rowKey)] }
 
 // asOwner calls fn as the owner of a table.
 func (r *State) asOwner(t *catalog.Table, fn func() error) error {
@@ -159,6 +164,6 @@ func (r *State) asOwner(t *catalog.Table, fn func() error) error {
 
 // TrackRows makes HasRow work until end is called.
 func (r *State) TrackRows() (end func()) {
-	r.written = make(map[string]bool)
+	r.written = make(map[string]plan.PhysNode)
 	return func() { r.written = nil }
 }

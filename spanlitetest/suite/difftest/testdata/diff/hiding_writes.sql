@@ -117,3 +117,29 @@ create function failing_call(i int) returns int language plpgsql as $$
 -- @direct it writes
 select failing_call(id), (select count(*) from called where called.id <= callers.id) from callers order by id;
 select count(*) from called;
+
+-- A locking clause skips the rows that an earlier part of its statement has changed.
+create table lk (id int primary key, n int);
+create table lk_log (id int, n int);
+insert into lk values (1, 0), (2, 0), (3, 0);
+with w as (update lk set n = n + 1 where id = 1 returning id) select * from lk order by id for update;
+with w as (update lk set n = n + 1 where id = 1 returning id) select * from lk where (select count(*) from w) > 0 order by id for update;
+with w as (update lk set n = n + 1 where id = 1 returning id) select *, (select count(*) from w) from lk order by id for update;
+with w as (update lk set n = n + 1 where id = 1 returning id) select * from lk join w using (id) for update of lk;
+with w as (update lk set n = n + 1 where id = 1 returning id) select * from lk left join w using (id) order by id for key share of lk;
+with l as (select * from lk order by id for update), w as (update lk set n = n + 1 where id in (select id from l) returning *) select * from l join w using (id) order by id;
+with l as (select * from lk order by id for update), w as (update lk set n = n + 1 where id = 1 returning *) select * from l union all select * from w;
+with l as (select * from lk order by id for update), w as (update lk set n = n + 1 where id = 1 returning *) select * from w union all select * from l;
+with l as (select * from lk where id = 1 for update), w as (update lk set n = n + 1 where id = 1 returning *) select l.n, w.n from l, w;
+with l as (select * from lk where id = 1 for update), w as (update lk set n = n + 1 where id = 1 returning *) select (select n from l), (select n from w);
+with l as (select * from lk where id = 1 for update), w as (update lk set n = n + 1 where id = 1 returning *) select (select n from w), (select n from l);
+with l as (select * from lk where id = 1 for update) update lk set n = n + 1 where id = 1 returning n, (select n from l);
+update lk set n = n + 1 where id = 1 returning n, (select n from lk where id = 1 for update);
+with w as (delete from lk where id = 3 returning id) select * from lk where id in (select id from w) or id = 2 for share;
+with w as (update lk set n = n + 1 returning id) select * from lk where id = (select min(id) from w) for update;
+with w as (update lk set n = n + 1 where id = 1 returning id) select x.* from w, lateral (select * from lk where lk.id = w.id for update) x;
+with w as (update lk set n = n + 1 where id = 1 returning id), i as (insert into lk_log select * from lk where exists (table w) for update) select 1;
+with i as (insert into lk_log select * from lk for update) update lk set n = n + 1 where id = 2;
+with l as (select * from lk for update) update lk set n = l.n + 1 from l where l.id = lk.id;
+select * from lk_log order by 1, 2;
+select * from lk order by id;
