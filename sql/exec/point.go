@@ -405,9 +405,9 @@ func (pt *Point) runWrite(st *PointState, sink Sink) (int64, error) {
 			return 0, st.write.Skip(err)
 		}
 	}
-	returned, err := st.write.Change(st.key, st.memory, st.in)
+	n, returned, err := st.write.Change(st.key, st.memory, st.in)
 	if returned == nil || sink == nil || err != nil {
-		return 1, err
+		return n, err
 	}
-	return 1, sink.Rows(returned)
+	return n, sink.Rows(returned)
 }

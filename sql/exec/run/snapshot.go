@@ -1,6 +1,7 @@
 package run
 
 import (
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -62,6 +63,19 @@ func (r *State) ChangedSinceMark(key []byte) (bool, error) {
 		return false, nil
 	}
 	return r.mark.Changed(r.Ctx, key)
+}
+
+// DeletedSinceMark reports whether the transaction has deleted a row that the execution reads. A move to another key does not count.
+func (r *State) DeletedSinceMark(key []byte) (bool, error) {
+	if changed, err := r.ChangedSinceMark(key); !changed || err != nil {
+		return false, err
+	}
+	key, err := r.Txn.FindRow(r.Ctx, key, r.mark, txn.Locking{})
+	if key == nil || err != nil {
+		return false, err
+	}
+	_, exists, err := r.WithWrites().Get(r.Ctx, key, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true})
+	return !exists, err
 }
 
 // AcceptMovedRow is called with the new key of a row that another transaction has moved while the execution was about to lock it. It returns

@@ -43,6 +43,7 @@ type Writer interface {
 	VerifyKeys(ctx context.Context) error
 	Writes() int
 	LastWrite(ctx context.Context, key []byte, since uint32) (uint32, error)
+	FindRow(ctx context.Context, key keys.Key, since txn.Mark, lock txn.Locking) (keys.Key, error)
 	XID() uint32
 }
 

@@ -2,11 +2,15 @@ package write
 
 import (
 	"cmp"
+	"errors"
 
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // complete computes generated columns and checks the constraints on a single row. It checks policies before that. They apply only
@@ -156,6 +160,27 @@ func (p *pipeline) checkOld(c *change) error {
 		return errAlreadyModified("deleted")
 	}
 	return errAlreadyModified("updated")
+}
+
+// errRowGone means that the old row of a change counts as deleted by another transaction.
+var errRowGone = errors.New("write: the row is gone")
+
+// checkNotGone returns errRowGone if another transaction has updated a row since the snapshot, and a function of the statement has then
+// deleted it. PostgreSQL follows the update, finds no row at its end, and skips the change. Without the update, checkOld fails instead.
+func (p *pipeline) checkNotGone(key []byte) error {
+	r := p.r
+	if key == nil || r.ForeignWrites() == 0 || r.Txn.Isolation() != kv.ReadCommitted {
+		return nil
+	}
+	if deleted, err := r.DeletedSinceMark(key); !deleted || err != nil {
+		return err
+	}
+	return r.AtSnapshot().AtNewest().GetMany(r.Ctx, [][]byte{key}, txn.Locking{}, func(_ int, _ []byte, ts hlc.Timestamp) error {
+		if ts > p.beganAt {
+			return errRowGone
+		}
+		return nil
+	})
 }
 
 // errAlreadyModified is the error for a row that a trigger or a function has changed before its statement could. change is "updated"

@@ -145,7 +145,12 @@ func (o *mergeOp) mergeBatch(from, to int) error {
 				return err
 			}
 		}
-		if err := o.do(m.action, c); err != nil {
+		if err = o.do(m.action, c); err == errRowGone {
+			if err = o.chooseAgain(m, false, c.input); err == nil {
+				err = o.do(m.action, c)
+			}
+		}
+		if err != nil {
 			return err
 		}
 		if m.then != nil {
@@ -307,12 +312,15 @@ func (o *mergeOp) do(a *plan.PMergeAction, c change) error {
 		}
 	}
 	ok, err := o.applyEvent(a.Event, c, n.Actions[a.At].Set)
+	if err != nil {
+		return err
+	}
 	if !ok {
 		o.skipped++
 	} else if a.Event != catalog.TriggerInsert {
 		o.changed[string(c.key)] = true
 	}
-	return err
+	return nil
 }
 
 // refreshXmin updates the xmin in an input row, if it has one, and reports whether that has changed.

@@ -112,7 +112,7 @@ func (o *modifyOp) changeRows() error {
 		if !o.root.w.bulk && o.affected()*keysPerRow >= o.r.Portions.BufferKeys && o.batches && o.r.LateChecks && !o.r.Hide {
 			o.setBulk(true)
 		}
-		if _, err := o.applyEvent(o.event, c, c.from.set); err != nil {
+		if _, err := o.applyEvent(o.event, c, c.from.set); err != nil && err != errRowGone {
 			return err
 		}
 		if i%queueRows == queueRows-1 {

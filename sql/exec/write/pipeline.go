@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/run"
@@ -33,6 +34,8 @@ type pipeline struct {
 
 	// since is the number of the transaction's last write before the statement or action began.
 	since uint32
+	// beganAt is the timestamp of the statement's snapshot. The action of a foreign key does not set it.
+	beganAt hlc.Timestamp
 	// readAt is the result of State.ForeignWrites when the old rows were read, or 0.
 	readAt int
 	// ended has the AFTER STATEMENT triggers.
@@ -54,6 +57,7 @@ const queueRows = 256
 // begin starts the statement for each of its events.
 func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
 	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
+	p.beganAt = p.r.Txn.ReadTimestamp()
 	if p.r.first == nil {
 		p.r.first, p.since = p, p.r.Txn.Meta().Seq
 	} else {
@@ -299,7 +303,7 @@ func (p *pipeline) newRow(t *target) types.Row {
 	return p.rows[i]
 }
 
-// applyEvent computes the new row of a change from assignments over c.input, and applies the change.
+// applyEvent computes the new row of a change from assignments over c.input, and applies the change. It may return errRowGone.
 func (p *pipeline) applyEvent(event catalog.TriggerType, c change, set []plan.Computed) (ok bool, err error) {
 	if event == catalog.TriggerInsert {
 		c = change{input: c.input}
@@ -311,6 +315,9 @@ func (p *pipeline) applyEvent(event catalog.TriggerType, c change, set []plan.Co
 		if err := assign(p.r.Eval, c.row, set, c.input); err != nil {
 			return false, err
 		}
+	}
+	if err := p.checkNotGone(c.key); err != nil {
+		return false, err
 	}
 	return p.apply(c)
 }

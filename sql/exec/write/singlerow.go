@@ -41,8 +41,8 @@ func (s *SingleRow) Skip(err error) error {
 }
 
 // Change changes a locked row, or inserts a row, and finishes the statement. input is the row to which the assignments refer.
-// The result is that of RETURNING, or nil.
-func (s *SingleRow) Change(key, value []byte, input types.Row) (*types.Batch, error) {
+// It returns the number of changed rows, and the result of RETURNING or nil.
+func (s *SingleRow) Change(key, value []byte, input types.Row) (int64, *types.Batch, error) {
 	p, r := &s.p, s.p.r
 	if n, ok := r.Plan.Root.(*plan.PInsert); ok && r.mayClaim(n) {
 		r.keyCheck = checkByClaim
@@ -51,11 +51,13 @@ func (s *SingleRow) Change(key, value []byte, input types.Row) (*types.Batch, er
 	if s.event != catalog.TriggerInsert {
 		s.old = run.SizedRow(s.old, len(p.root.w.t.Columns))
 		if err := c.setOld(s.old, value); err != nil {
-			return nil, err
+			return 0, nil, err
 		}
 	}
-	if _, err := p.applyEvent(s.event, c, p.root.set); err != nil {
-		return nil, r.firstError(err)
+	if _, err := p.applyEvent(s.event, c, p.root.set); err == errRowGone {
+		return 0, nil, r.Finish()
+	} else if err != nil {
+		return 0, nil, r.firstError(err)
 	}
-	return s.returned, r.Finish()
+	return 1, s.returned, r.Finish()
 }
