@@ -170,6 +170,8 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Mode     ScanMode
+	// UnderLockUpdate says that the transaction had LockUpdate on the key when it made an OpPut. The version records this (Exclusive).
+	UnderLockUpdate bool
 	Hints
 
 	Key, EndKey keys.Key

@@ -87,7 +87,8 @@ const (
 	opChanges  // a flag
 	opKeyList
 	opLineage
-	opFieldsKnown = 1<<iota - 1
+	opUnderLockUpdate // a flag
+	opFieldsKnown     = 1<<iota - 1
 )
 
 // These bits say which fields of an operation's result are present.
@@ -255,6 +256,9 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.IfAbsent {
 		f |= opIfAbsent
 	}
+	if o.UnderLockUpdate {
+		f |= opUnderLockUpdate
+	}
 	if l := o.Lineage; l != (Lineage{}) {
 		f |= opLineage
 		dst = appendBool(appendU32(appendU32(dst, l.Replaced), l.Amended), l.Amendment)
@@ -378,7 +382,7 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
+	o.Reverse, o.Commit, o.IfAbsent, o.UnderLockUpdate = has(opReverse), has(opCommit), has(opIfAbsent), has(opUnderLockUpdate)
 	if has(opLineage) {
 		o.Lineage = Lineage{Replaced: r.U32(), Amended: r.U32(), Amendment: r.bool()}
 	}

@@ -131,7 +131,7 @@ func commitSteps(t *testing.T, c *cluster, steps string) {
 		if from, to, moves := strings.Cut(step, ">"); moves {
 			require.NoError(t, write(ctx, x, from, ""))
 			require.NoError(t, write(ctx, x, to, "moved"))
-			require.NoError(t, x.Write(ctx, txn.Write{Key: txn.MoveMarker(x.Meta(), key(from), key(to), x.Meta().Seq), Delete: true}))
+			require.NoError(t, x.Write(ctx, txn.Write{Key: txn.Departure{From: key(from), Left: x.Meta().Seq}.MoveMarker(x.Meta(), key(to)), Delete: true}))
 		} else {
 			k, v, _ := strings.Cut(step, "=")
 			require.NoError(t, write(ctx, x, k, v))

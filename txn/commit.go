@@ -326,6 +326,7 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 	b := t.newBatch(n + 1)
 	t.buf.fill(b.Ops)
 	t.locks.relyOn(b.Ops[:n], false)
+	t.locks.markExclusive(b.Ops[:n])
 	m.endTxn(&b.Ops[n], b.Ops)
 	m.end.Deadline = t.locks.commitDeadline(t.deadline)
 	// The buffered writes become intents now. The intents must be resolved whatever the outcome is, so copy their keys to memory

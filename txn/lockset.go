@@ -125,14 +125,13 @@ func (s *lockSet) relyOn(writes []kv.Op, spill bool) {
 	}
 }
 
-// markExclusive sets Lock in the writes of a one-phase commit whose keys are locked with LockUpdate. Their versions record this
-// (kv.Exclusive). The other protocols call relyOn instead.
+// markExclusive sets UnderLockUpdate of the writes that have followed such a lock on their keys.
 func (s *lockSet) markExclusive(writes []kv.Op) {
 	f := writeFinder{writes: writes}
 	for i := range s.keys {
 		if l := &s.keys[i]; l.Strength == kv.LockUpdate && l.ReadTS != hlc.Max {
-			if at, written := f.find(l.Key); written {
-				writes[at].Lock = kv.LockUpdate
+			if at, written := f.find(l.Key); written && l.Seq < writes[at].Lineage.Changed(writes[at].Seq) {
+				writes[at].UnderLockUpdate = true
 			}
 		}
 	}

@@ -30,33 +30,61 @@ import (
 // tombstone commits together with the move, readers do not see it, and garbage collection removes it like any other. If a row has
 // ended, the read looks for a marker with this timestamp, and then locks the new key in the same way.
 //
+// Several rows can pass through one key in one transaction, and a deletion usually has no marker. For example, after "delete row 1, insert
+// row 1, move it to 7", key 1 has a marker that does not belong to the row which a reader has seen. So a marker says when its row has got
+// the old key. And once a transaction has moved rows of a table, it also marks their deletions.
+//
 // The other levels fail at any newer version, so their locks follow no row. WHERE CURRENT OF uses the transaction's own markers at all
 // levels (FindRow).
 
 // move is the content of a marker. Its key has this format, in which the ID keeps the markers of different transactions apart:
 //
-//	keys.Moved(old key) | transaction ID 16 | left u32 | arrived u32 | new key
+//	keys.Moved(old key) | transaction ID 16 | left u32 | arrived u32 | began u32 | new key
 type move struct {
 	// at is the commit timestamp, or 0 for a move of this transaction.
 	at hlc.Timestamp
 	// left and arrived are the sequence numbers at which the row has given up its old key, and has got the new one. They order the moves
 	// of one transaction, in which several rows may pass through the same key.
+	// A deleted row has not arrived anywhere, so arrived is 0.
 	left, arrived uint32
-	// to is empty if the row has left its partition.
+	// began is the sequence number at which the row has replaced another one under the old key, or 0 (kv.Lineage.Replaced).
+	began uint32
+	// to is empty if the row was deleted, or has left its partition.
 	to keys.Key
 }
 
+// ends reports whether a row is gone that has had the old key since the sequence number seq. m is the first move away from this key
+// after seq. Either m is the deletion of that row, or it belongs to a later row.
+func (m move) ends(seq uint32) bool { return m.arrived == 0 || m.began > seq }
+
+// Departure describes how a row has given up its key.
+type Departure struct {
+	From keys.Key
+	// Began is kv.OwnWrites.Replaced of the key before its deletion, and Left is kv.TxnMeta.Seq after it.
+	Began, Left uint32
+}
+
 // MoveMarker returns the key that the transaction m must delete after it has moved a row. to is nil if the row has gone to another
-// partition. left is m.Seq as it was after the deletion of the old key.
-func MoveMarker(m *kv.TxnMeta, from, to keys.Key, left uint32) keys.Key {
-	key := binary.BigEndian.AppendUint32(append(keys.Moved(from), m.ID[:]...), left)
-	return append(binary.BigEndian.AppendUint32(key, m.Seq), to...)
+// partition.
+func (d Departure) MoveMarker(m *kv.TxnMeta, to keys.Key) keys.Key {
+	return append(d.marker(m.ID, m.Seq), to...)
+}
+
+// DeletionMarker is like MoveMarker for a deleted row. The transaction needs it only if it may have moved the row before.
+func (d Departure) DeletionMarker(m *kv.TxnMeta) keys.Key { return d.marker(m.ID, 0) }
+
+func (d Departure) marker(id kv.TxnID, arrived uint32) keys.Key {
+	key := append(keys.Moved(d.From), id[:]...)
+	for _, seq := range []uint32{d.Left, arrived, d.Began} {
+		key = binary.BigEndian.AppendUint32(key, seq)
+	}
+	return key
 }
 
 // decodeMove decodes the key of a marker in span.
 func decodeMove(span keys.Span, marker []byte, at hlc.Timestamp) move {
-	rest := marker[len(span.Start)+len(kv.TxnID{}):]
-	return move{at, binary.BigEndian.Uint32(rest), binary.BigEndian.Uint32(rest[4:]), bytes.Clone(rest[8:])}
+	rest, u32 := marker[len(span.Start)+len(kv.TxnID{}):], binary.BigEndian.Uint32
+	return move{at: at, left: u32(rest), arrived: u32(rest[4:]), began: u32(rest[8:]), to: bytes.Clone(rest[12:])}
 }
 
 func markersOf(row keys.Key) keys.Span {
@@ -115,6 +143,9 @@ func (r *reading) followRow(ctx context.Context, k *Read, moves []move) error {
 		m, ok := nextMove(moves, k.ended, last.arrived)
 		if !ok {
 			break
+		}
+		if m.ends(last.arrived) {
+			return nil
 		}
 		if last = m; len(m.to) == 0 {
 			return &kv.LeftPartitionError{}
@@ -193,11 +224,12 @@ func (t *Txn) FindRow(ctx context.Context, key keys.Key, since Mark, lock Lockin
 		if !ok {
 			break
 		}
-		if key, seq = m.to, m.arrived; len(key) == 0 {
+		if m.ends(seq) || len(m.to) == 0 {
 			return nil, nil
 		}
+		key, seq = m.to, m.arrived
 	}
-	if own, err := t.ownWrites(ctx, key, seq); own.Replaced > seq || err != nil {
+	if own, err := t.OwnWrites(ctx, key, seq); own.Replaced > seq || err != nil {
 		return nil, err
 	}
 	return key, nil

@@ -197,5 +197,9 @@ func (r *reading) use() (record bool) {
 
 // MayHaveWritten returns false only if t has no write in span with a sequence number above seq. It sends no request.
 func (t *Txn) MayHaveWritten(span keys.Span, seq uint32) bool {
-	return len(t.stored.intents) > 0 || t.stored.mayHaveSpilled(span, seq) || t.buf.any(span.Start, span.End) || t.IsTemporary(span.Start)
+	if t.IsTemporary(span.Start) {
+		found := false
+		return t.temp.eachWritten(span, func([]byte) bool { found = true; return false }) != nil || found
+	}
+	return len(t.stored.intents) > 0 || t.stored.mayHaveSpilled(span, seq) || t.buf.any(span.Start, span.End)
 }

@@ -179,15 +179,15 @@ func (t *Txn) LastWrite(ctx context.Context, key []byte, since uint32) (uint32, 
 	if w, _ := t.buf.get(key); w.Changed(w.seq) > since {
 		return w.Changed(w.seq), nil
 	}
-	own, err := t.ownWrites(ctx, key, since)
+	own, err := t.OwnWrites(ctx, key, since)
 	if own.Changed <= since {
 		return 0, err
 	}
 	return own.Changed, err
 }
 
-// ownWrites describes the transaction's writes of key. It may leave out those up to the sequence number since.
-func (t *Txn) ownWrites(ctx context.Context, key []byte, since uint32) (spilled kv.OwnWrites, err error) {
+// OwnWrites describes the transaction's writes of key. It may leave out those up to the sequence number since.
+func (t *Txn) OwnWrites(ctx context.Context, key []byte, since uint32) (spilled kv.OwnWrites, err error) {
 	if t.IsTemporary(key) {
 		return t.temp.ownWrites(key)
 	}

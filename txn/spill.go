@@ -68,6 +68,7 @@ func (t *Txn) beginSpill(ctx context.Context) ([]kv.Op, error) {
 	clear(ops)
 	t.buf.fill(ops)
 	t.locks.relyOn(ops, t.meta.Spilled)
+	t.locks.markExclusive(ops)
 	nextSeq(&t.meta) // the ranges then refuse late copies of earlier spills
 	if t.meta.Anchor == nil {
 		t.meta.Anchor = keys.Clone(ops[0].Key)

@@ -240,9 +240,10 @@ type IntentRequest struct {
 	Seq     uint32
 	Txn     *kv.TxnMeta
 	Lineage kv.Lineage
-	// Strength is that of the transaction's lock on the key. A spilled version stands for this lock.
-	Strength kv.LockStrength
-	// NoIntents is as in ReadOptions. Only WriteSpilled uses it.
+	// UnderLockUpdate is as in kv.Op.
+	UnderLockUpdate bool
+	// Strength is that of the lock for which a spilled version stands. NoIntents is as in ReadOptions. Only WriteSpilled uses them.
+	Strength  kv.LockStrength
 	NoIntents bool
 	// MinTS is a further lower bound of the intent's timestamp, besides Txn.WriteTS. It is just above the newest read by another
 	// transaction (kv/tscache).
@@ -258,7 +259,9 @@ type IntentRequest struct {
 	IfAbsent bool
 }
 
-func (r *IntentRequest) flags() byte { return flagsOf(r.Deleted, r.Lineage.Replaced != 0, r.Strength) }
+func (r *IntentRequest) flags() byte {
+	return flagsOf(r.Deleted, r.Lineage.Replaced != 0, r.UnderLockUpdate)
+}
 
 // ErrExists means that the key of an IntentRequest with IfAbsent has a value. Nothing was written.
 var ErrExists = errors.New("mvcc: key exists")

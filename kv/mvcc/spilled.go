@@ -348,8 +348,8 @@ func Unspill(c *Cursor, w *storage.Batch, key keys.Key, txn *kv.TxnMeta, d *Stat
 			req = &IntentRequest{Key: key, Value: slices.Clone(v.plain()[1:]), Deleted: isTombstone(v), Seq: v.seq(), Txn: txn}
 			req.Lineage.Replaced = v.ownWrites().Replaced
 		}
-		if !txn.Ignored(v.seq()) {
-			req.Strength = max(req.Strength, v.strength())
+		if !txn.Ignored(v.seq()) && v.plain()[0] == flagExclusive {
+			req.UnderLockUpdate = true
 		}
 		removeSpilled(w, key, ts, v, d)
 	})

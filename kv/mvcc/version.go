@@ -22,14 +22,14 @@ const (
 	flagExclusive = storage.ExclusiveHead
 )
 
-// flagsOf returns the flags of a transaction's write. strength is that of its lock on the key.
-func flagsOf(deleted, replaces bool, strength kv.LockStrength) byte {
+// flagsOf returns the flags of a transaction's write.
+func flagsOf(deleted, replaces, exclusive bool) byte {
 	switch {
 	case deleted:
 		return flagTombstone
 	case replaces:
 		return flagReplaces
-	case strength == kv.LockUpdate:
+	case exclusive:
 		return flagExclusive
 	}
 	return flagValue
@@ -166,7 +166,7 @@ func Put(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Ne
 
 // Commit is Put or Delete for a write of a transaction. The version also records what Cursor.ChangesSince needs.
 func Commit(w *storage.Batch, o *kv.Op, ts hlc.Timestamp, prev Newest, d *Stats) {
-	putVersion(w, o.Key, ts, flagsOf(o.Kind == kv.OpDelete, o.Replaces(), o.Lock), o.Value, prev, d)
+	putVersion(w, o.Key, ts, flagsOf(o.Kind == kv.OpDelete, o.Replaces(), o.UnderLockUpdate), o.Value, prev, d)
 }
 
 func putVersion(w *storage.Batch, key keys.Key, ts hlc.Timestamp, flags byte, value []byte, prev Newest, d *Stats) {

@@ -282,13 +282,18 @@ type Index struct {
 // Excludes reports whether the index enforces an exclusion constraint, or a key that works like one.
 func (x *Index) Excludes() bool { return x.Constraint == ConstraintExclusion || x.Period }
 
-// IsKey reports whether a foreign key may reference the index. A change of its columns must then lock the row FOR UPDATE.
+// IsKey reports whether the index is unique, or a key WITHOUT OVERLAPS.
 func (x *Index) IsKey() bool { return x.Unique || x.Period }
+
+// IsReferenceable reports whether a foreign key may reference the index. A change of its columns must then lock the row FOR UPDATE.
+func (x *Index) IsReferenceable() bool {
+	return x.IsKey() && x.Predicate == nil && !slices.ContainsFunc(x.Columns, func(c IndexColumn) bool { return c.Num == 0 })
+}
 
 // InKey reports whether a column is part of a key that a foreign key may reference.
 func (t *Table) InKey(num AttNum) bool {
 	for x := range t.AllIndexes {
-		if x.IsKey() && slices.ContainsFunc(x.Columns, func(c IndexColumn) bool { return c.Num == num }) {
+		if x.IsReferenceable() && slices.ContainsFunc(x.Columns, func(c IndexColumn) bool { return c.Num == num }) {
 			return true
 		}
 	}

@@ -188,7 +188,7 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	}
 	lock := txn.Locking{Strength: t.Strength, Wait: t.Wait, NoWrite: t.NoWrite, Since: l.snapshot, Early: l.n.ForChange && l.r.writes.ReadEarly()}
 	var open []int // positions in l.held of the rows that remain to be locked
-	if t.Strength == kv.LockKeyShare && l.r.Txn.Isolation() != kv.Serializable {
+	if l.keepsVersion(t) {
 		var err error
 		if open, err = l.shareKeys(ks, lock); err != nil {
 			return err
@@ -248,6 +248,11 @@ func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
 		return false, nil
 	}
 	return l.r.writes.WrittenByFunction(key, l.lastWrite)
+}
+
+// keepsVersion reports whether the rows of a target are locked with shareKeys.
+func (l *lockRowsOp) keepsVersion(t *plan.PLockTarget) bool {
+	return t.Strength == kv.LockKeyShare && l.r.Txn.Isolation() != kv.Serializable
 }
 
 // shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, an update that could have run beside this lock does not count as a change: the query
@@ -331,6 +336,14 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	// The row is already locked, so this reads its newest version.
 	var b *types.Batch
 	lock := txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite, Early: l.n.ForChange && l.r.writes.ReadEarly()}
+	if l.keepsVersion(t) && l.moved[string(l.b.Cols[t.KeyOrd].Bytes[i])] == nil { // the row of another table may be the changed one
+		lock.Since = l.snapshot
+		if changed, err := l.shareKeys([][]byte{key}, lock); err != nil {
+			return nil, err
+		} else if lock.Since = 0; len(changed) == 0 {
+			lock = txn.Locking{}
+		}
+	}
 	err := l.r.AtSnapshot().GetMany(l.r.Ctx, [][]byte{key}, lock, func(_ int, value []byte, ts hlc.Timestamp) (err error) {
 		if value != nil {
 			d.Begin()

@@ -387,6 +387,14 @@ func (g *generator) script(common part) (steps []part) {
 		table, key := tables[g.table(0)], g.key(scope{})
 		weave("delete from "+table+" where id = "+key, fmt.Sprintf("insert into %s values (%s, %[2]s, %d)", table, key, g.IntN(100)))
 	}
+	if g.on(reinserts) && g.on(deletes) && g.on(keyUpdates) && g.oneIn(8) { // several rows pass through the same keys
+		table, key, other := tables[g.table(0)], 1+g.IntN(keysMax), keysMax+1
+		move := func(from, to int) string { return fmt.Sprintf("update %s set id = %d where id = %d", table, to, from) }
+		replace := func(id int) string {
+			return fmt.Sprintf("delete from %s where id = %d; insert into %[1]s values (%[2]d, %[3]d, %[4]d)", table, id, key, g.IntN(100))
+		}
+		weave(oneOf(g, []string{replace(key), move(key, other)}, []string{move(key, other), replace(other)})...)
+	}
 	declares := g.on(cursors) && g.oneIn(4)
 	if declares {
 		weave("declare c no scroll cursor for "+g.cursorQuery(scope{}), "fetch c", oneOf(g, "fetch c", "fetch all c"))

@@ -44,6 +44,7 @@ type Writer interface {
 	Writes() int
 	LastWrite(ctx context.Context, key []byte, since uint32) (uint32, error)
 	FindRow(ctx context.Context, key keys.Key, since txn.Mark, lock txn.Locking) (keys.Key, error)
+	OwnWrites(ctx context.Context, key []byte, since uint32) (kv.OwnWrites, error)
 	XID() uint32
 }
 

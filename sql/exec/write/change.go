@@ -40,6 +40,9 @@ type change struct {
 	vacated, deleteQueued bool
 	// vacatedAt is the sequence number of the transaction after that removal.
 	vacatedAt uint32
+	// began is txn.Departure.Began. mayHaveMoved says that the transaction may have moved the row to its old key. noteDeparture sets both.
+	began        uint32
+	mayHaveMoved bool
 }
 
 // event returns the kind of the change.
@@ -112,16 +115,15 @@ func (c *change) writeRows() error {
 			return err
 		}
 	}
-	if c.to == nil {
-		return nil
-	}
-	if err := c.to.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
-		return err
+	if c.to != nil {
+		if err := c.to.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
+			return err
+		}
 	}
 	if c.from == nil {
 		return nil
 	}
-	return c.markMove()
+	return c.markDeparture()
 }
 
 // count adds a change to the statistics of its tables.

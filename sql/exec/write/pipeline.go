@@ -36,6 +36,7 @@ type pipeline struct {
 	since uint32
 	// beganAt is the timestamp of the statement's snapshot. The action of a foreign key does not set it.
 	beganAt hlc.Timestamp
+	earlier earlierWrites
 	// readAt is the result of State.ForeignWrites when the old rows were read, or 0.
 	readAt int
 	// ended has the AFTER STATEMENT triggers.
@@ -56,7 +57,7 @@ const queueRows = 256
 
 // begin starts the statement for each of its events.
 func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
-	p.queue = p.queue[:0] // a point statement reuses its pipeline, also after a panic
+	p.queue, p.earlier = p.queue[:0], earlierWrites{} // a point statement reuses its pipeline, also after a panic
 	p.beganAt = p.r.Txn.ReadTimestamp()
 	if p.r.first == nil {
 		p.r.first, p.since = p, p.r.Txn.Meta().Seq
@@ -233,6 +234,11 @@ func (p *pipeline) store(c *change) error {
 	}
 	if err := c.stillAbsent(); err != nil {
 		return err
+	}
+	if c.from != nil && !c.vacated && (c.from != c.to || !identicalIn(c.from.w.primaryOrds, c.old, c.row)) {
+		if err := p.noteDeparture(c, c.to != nil); err != nil {
+			return err
+		}
 	}
 	if err := c.writeRows(); err != nil {
 		return err

@@ -152,6 +152,9 @@ func (p *pipeline) vacate(c *change) error {
 	if err := p.load(c, run.All); err != nil {
 		return err
 	}
+	if err := p.noteDeparture(c, true); err != nil {
+		return err
+	}
 	err := c.from.replace(c.old, c.stored, c.key, nil)
 	c.vacated, c.vacatedAt = true, p.r.Txn.Meta().Seq
 	return err

@@ -102,7 +102,7 @@ func (w *writer) ownRow(key []byte) error {
 func (w *writer) dependencies() {
 	for x := range w.t.AllIndexes {
 		for _, c := range x.Columns {
-			if c.Num != 0 && (x.IsKey() || x == &w.t.Primary) {
+			if x.IsReferenceable() || x == &w.t.Primary {
 				w.keyOrds = append(w.keyOrds, w.t.MustOrdinal(c.Num))
 			}
 		}
