@@ -103,10 +103,11 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 	}
 	if c, ok := st.(*ast.CreateTableAs); ok {
 		if ex, ok := c.Query.(*ast.Execute); ok {
-			q, own, err := d.prepared.executedQuery(ex)
+			q, own, err := d.prepared.executedQuery(ex, true)
 			if err != nil {
 				return tag, err
 			}
+			defer own.Close()
 			text += "; " + q.Text // the statement only names its query
 			filled := *c
 			filled.Query, st, args = q.AST, &filled, own

@@ -343,29 +343,17 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 		return s.utility(&portal{stmt: ps.stmt, text: ps.text, ps: p.ps, formats: p.formats})
 	}
 	inner, run := &portal{stmt: ps.stmt, ps: ps}, s.runAnywhere
-	args, err := s.prepared.planArguments(ps, st)
+	args, err := s.prepared.arguments(ps, st, true)
 	if err != nil {
 		return session.Tag{}, err
 	}
-	// As in PostgreSQL, a query does not see what happens while the functions in its arguments run. A statement that writes does.
-	if q := ps.compiled.Plan; q.UsesSnapshot() && !q.Writes() && query.AsOfQuery(ps.stmt.AST) == nil && mayOutdateSnapshot(args) {
-		t := s.state.EnsureTxn()
-		if err := s.state.TakeSnapshot(&plan.Physical{}, 0, 0); err != nil {
-			return session.Tag{}, err
-		}
-		at, err := t.Keep(s.state.Ctx)
-		if err != nil {
-			return session.Tag{}, err
-		}
-		defer at.Writes.Close()
+	defer args.Close()
+	if args.At.Writes != nil {
 		run = func(p *portal, text string, sink exec.Sink) (int64, error) {
-			return s.executor.RunAt(at, p.compiled, p.params, text, sink)
+			return s.executor.RunAt(args.At, p.compiled, p.params, text, sink)
 		}
 	}
-	if inner.params, err = s.executor.EvalArguments(args); err != nil {
-		return session.Tag{}, err
-	}
-	inner.compiled = ps.compiled
+	inner.params, inner.compiled = args.Values, ps.compiled
 	if err := s.portals.enter(inner, false); err != nil {
 		return session.Tag{}, err
 	}
@@ -388,9 +376,4 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 	tag := query.PlanTag(c.Plan, n, n)
 	c.Count(s.recorder, counter, tag, time.Since(start))
 	return tag, nil
-}
-
-// mayOutdateSnapshot reports whether the arguments of EXECUTE may write or wait. args is their plan, or nil.
-func mayOutdateSnapshot(args *query.Plan) bool {
-	return args != nil && (args.Plan.MayCallUserCode() || args.Plan.Traits.Any(args.Plan.Effects()))
 }

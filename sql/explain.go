@@ -116,14 +116,13 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 		if ps.compiled == nil {
 			return []types.Row{{types.NewString("Utility statements have no plan structure")}}, nil
 		}
-		values, err := s.prepared.arguments(ps, ex)
-		if err != nil {
+		if args, err = s.prepared.arguments(ps, ex, false); err != nil {
 			return nil, err
 		}
 		ps.executions++
 		of := *st
 		of.Statement = ps.stmt.AST
-		st, args = &of, routine.Arguments{Values: values, Types: ps.compiled.Params}
+		st = &of
 	} else if p.scope == nil && !x.generic { // without ps, the values of parameters do not shape the plan
 		ps = p.ps
 	}
@@ -220,7 +219,7 @@ func (s *Session) explain(p *portal, st *ast.Explain) ([]types.Row, error) {
 func (s *Session) explainedQuery(c *ast.CreateTableAs, text string, args *routine.Arguments, x *explainOptions) (ast.Statement, catalog.ID, error) {
 	own := *c
 	if ex, ok := c.Query.(*ast.Execute); ok {
-		q, arguments, err := s.prepared.executedQuery(ex)
+		q, arguments, err := s.prepared.executedQuery(ex, false)
 		if err != nil {
 			return nil, 0, err
 		}

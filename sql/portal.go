@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -599,7 +600,8 @@ func (p *portal) awaitsSnapshot() bool {
 	if c == nil || p.run != nil || p.cursor != nil || p.done || p.failed || p.startErr != nil {
 		return false
 	}
-	return c.Plan.UsesSnapshot() && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
+	reads := c.Plan.UsesSnapshot() || c.Plan.ReadsDefinitions || c.Plan.Traits.Any(expr.CallsSession) // such as pg_get_viewdef
+	return reads && !c.Call && !c.Plan.Writes() && query.AsOfQuery(p.stmt.AST) == nil
 }
 
 // start opens the execution of a portal, and suspends it before its first row.

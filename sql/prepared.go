@@ -442,28 +442,24 @@ func (all *preparedStatements) executed(st *ast.Execute) (*preparedStatement, er
 const executeDepthMax = 100
 
 // arguments returns the arguments of EXECUTE. It recompiles the prepared statement if necessary.
-func (all *preparedStatements) arguments(ps *preparedStatement, st *ast.Execute) ([]types.Datum, error) {
-	args, err := all.planArguments(ps, st)
-	if err != nil {
-		return nil, err
-	}
-	return all.executor.EvalArguments(args)
-}
-
-// planArguments is like arguments, but only returns the plan for query.Executor.EvalArguments.
-func (all *preparedStatements) planArguments(ps *preparedStatement, st *ast.Execute) (*query.Plan, error) {
+//
+// With keep, a query gets a snapshot from before their evaluation, and the caller must close the result. As in PostgreSQL, a statement
+// that writes and a query under EXPLAIN take their snapshots later.
+func (all *preparedStatements) arguments(ps *preparedStatement, st *ast.Execute, keep bool) (routine.Arguments, error) {
 	if err := all.refresh(ps); err != nil {
-		return nil, err
+		return routine.Arguments{}, err
 	}
-	if len(st.Args) != len(ps.compiled.Params) {
-		return nil, sqlstate.New(sqlstate.SyntaxError, "wrong number of parameters for prepared statement \"%s\"", st.Name).
-			WithDetail("Expected %d parameters but got %d.", len(ps.compiled.Params), len(st.Args))
+	c := ps.compiled
+	if len(st.Args) != len(c.Params) {
+		return routine.Arguments{}, sqlstate.New(sqlstate.SyntaxError, "wrong number of parameters for prepared statement \"%s\"", st.Name).
+			WithDetail("Expected %d parameters but got %d.", len(c.Params), len(st.Args))
 	}
-	return all.executor.PlanArguments(st.Args, ps.compiled.Params)
+	keep = keep && c.Plan.UsesSnapshot() && !c.Plan.Writes() && !c.Plan.Ruled && query.AsOfQuery(ps.stmt.AST) == nil
+	return all.executor.EvalArguments(st.Args, c.Params, keep)
 }
 
 // executedQuery returns the query that EXECUTE would run, and its arguments. CREATE TABLE AS uses it like any other query.
-func (all *preparedStatements) executedQuery(st *ast.Execute) (*parser.Statement, routine.Arguments, error) {
+func (all *preparedStatements) executedQuery(st *ast.Execute, keep bool) (*parser.Statement, routine.Arguments, error) {
 	ps, err := all.executed(st)
 	if err != nil {
 		return nil, routine.Arguments{}, err
@@ -475,8 +471,8 @@ func (all *preparedStatements) executedQuery(st *ast.Execute) (*parser.Statement
 	if q == nil {
 		return nil, routine.Arguments{}, sqlstate.New(sqlstate.WrongObjectType, "prepared statement is not a SELECT")
 	}
-	values, err := all.arguments(ps, st)
-	return ps.stmt, routine.Arguments{Values: values, Types: ps.compiled.Params}, err
+	args, err := all.arguments(ps, st, keep)
+	return ps.stmt, args, err
 }
 
 // typeByOID returns the type with an OID, or nil if the session sees none.

@@ -121,8 +121,9 @@ func (h routineSession) Prepared(st *ast.Execute) (*parser.Statement, routine.Ar
 		return nil, routine.Arguments{}, sqlstate.Unsupported("EXECUTE of this statement in a function")
 	}
 	defer h.s.state.Eval.Suspend()()
-	values, err := h.s.prepared.arguments(ps, st)
-	return ps.stmt, routine.Arguments{Values: values, Types: slices.Clone(ps.compiled.Params)}, err
+	h.s.state.Txn.KV.FixSnapshot() // as in routineTransaction.Statement
+	args, err := h.s.prepared.arguments(ps, st, true)
+	return ps.stmt, args, err
 }
 
 // routinePortal returns the portal for a statement without a plan that a routine runs.

@@ -81,16 +81,6 @@ func (t *Txn) Frozen() (s Snapshot) {
 	return s
 }
 
-// Keep settles the active snapshot, and returns it with a new mark. The caller must close the mark.
-func (t *Txn) Keep(ctx context.Context) (Snapshot, error) {
-	if err := t.Settle(ctx, ForTimestamp); err != nil {
-		return Snapshot{}, err
-	}
-	s := t.Frozen()
-	s.Writes = t.Mark()
-	return s, nil
-}
-
 // Mark is a position in the writes of a transaction, like a command ID in PostgreSQL. It ends with its transaction, and with Restart.
 type Mark interface {
 	// Changed reports whether the transaction has written a key since the mark. See Txn.LastWrite.

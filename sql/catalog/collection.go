@@ -84,6 +84,26 @@ func Unrecorded(c *Collection) *Collection {
 	return d
 }
 
+// Frozen returns a read-only copy of c that does not see later changes, neither those of its transaction nor those of others.
+func Frozen(c *Collection) *Collection {
+	d := Unrecorded(c)
+	d.historical = c.snapshot()
+	d.changeIndex = changeIndex{
+		changed: maps.Clone(c.changed), names: maps.Clone(c.names), parts: maps.Clone(c.parts), referrers: maps.Clone(c.referrers),
+		byType: maps.Clone(c.byType),
+	}
+	for id, ch := range c.changed {
+		d.changed[id] = new(*ch)
+	}
+	for typ, ids := range c.byType {
+		d.byType[typ] = maps.Clone(ids)
+	}
+	if c.copies != nil {
+		d.copies = new(typeCopies)
+	}
+	return d
+}
+
 // change is a descriptor that the transaction has changed.
 type change struct {
 	desc Descriptor // nil if dropped

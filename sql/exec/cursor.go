@@ -141,6 +141,7 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	}
 	if !c.opened && !c.r.Plan.Ruled {
 		c.r.ChooseMark(c.r.writes.Hide)
+		c.r.ChooseDefinitions(false)
 	}
 	if c.observer != nil {
 		start := time.Now()

@@ -21,12 +21,14 @@ func (c *Cursor) Suspend() error {
 			c.frozen = &txn.Snapshot{} // it has no timestamp yet, and resume takes one
 		}
 		return nil
-	case p.ReadsDefinitions && p.ReadOnly && !p.Traits.Any(expr.HasEffects): // the catalog has no snapshots
+	case p.ReadsDefinitions && p.ReadOnly && !p.Traits.Any(expr.HasEffects): // some system catalogs also show counters and statistics
 		if err := c.Detach(); txn.Retryable(err) {
 			return err
 		}
 		return r.Canceled() // Next returns other errors
-	case !p.UsesSnapshot():
+	}
+	r.ChooseDefinitions(true)
+	if !p.UsesSnapshot() {
 		return nil
 	}
 	if err := r.Txn.Settle(r.Ctx, txn.ForTimestamp); err != nil {

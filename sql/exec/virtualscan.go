@@ -63,6 +63,10 @@ func (v *virtualScanOp) fill() error {
 		if env.Catalog == nil {
 			return run.InternalError("virtual table %s without an environment", rel.Name)
 		}
+		if at := v.r.QueryCatalog(); at != nil && rel.Definitions {
+			env = new(*env)
+			env.Catalog = at.WithPath(env.Catalog.Path)
+		}
 		n := 0
 		return rel.Scan(v.r.Ctx, env, look, func(full types.Row) error {
 			n++

@@ -16,10 +16,11 @@ import (
 
 // Catalog implements sysfunc.Host.
 type Catalog struct {
-	Queries *query.Node
-	State   *session.State
-	Access  *access.Checker
-	Planner *query.Planner
+	Queries  *query.Node
+	State    *session.State
+	Access   *access.Checker
+	Planner  *query.Planner
+	Executor *query.Executor
 }
 
 var _ sysfunc.Host = (*Catalog)(nil)
@@ -29,6 +30,9 @@ func (h *Catalog) Context() context.Context { return h.State.Ctx }
 
 // Catalog implements sysfunc.Host.
 func (h *Catalog) Catalog() *catalog.Collection { return h.State.Catalog() }
+
+// QueryCatalog implements sysfunc.Host.
+func (h *Catalog) QueryCatalog() *catalog.Collection { return h.Executor.QueryCatalog() }
 
 // Settings implements sysfunc.Host.
 func (h *Catalog) Settings() *types.Settings { return &h.State.Vars.Conversion }

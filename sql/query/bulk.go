@@ -75,6 +75,7 @@ func (ex *Executor) Fill(
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	x := ex.Observed(ex.Context(args.Values, mem), c, ex.recorder.MessageText())
+	defer ex.resume(args.At, c, x)()
 	// At SERIALIZABLE, a bulk load would fail whenever others write the tables that the query reads.
 	var bulk *BulkTxn
 	modifies := func(w *plan.PCTE) bool { return w.Modifies }

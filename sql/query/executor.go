@@ -63,17 +63,27 @@ func (ex *Executor) RunShowing(c *Plan, params []types.Datum, text string, show 
 	return exec.Run(ex.state.Ctx, c.Plan, x, nil)
 }
 
-// RunAt is like Run for a query whose snapshot is a result of txn.Txn.Keep. It uses the active snapshot instead if the plan may need
-// definitions that are newer than at.
+// RunAt is like Run for a query whose snapshot is a result of EvalArguments.
 func (ex *Executor) RunAt(at txn.Snapshot, c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
-	t, mem := ex.state.Txn.KV, ex.state.Memory.NewAccount()
+	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	x := ex.Context(params, mem)
-	if !at.Writes.Precedes(ex.state.Txn.LastDefinition) && c.validFrom <= at.Timestamp(t.Meta()) { // the plan may need newer indexes
-		defer t.LeaveCall(t.Resume(at))
-		x.Txn.At.Writes = at.Writes
-	}
+	defer ex.resume(at, c, x)()
 	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(x, c, text), sink)
+}
+
+// resume gives the execution x the snapshot at, which is a result of EvalArguments, until leave is called. x keeps the active snapshot
+// if at is zero, or if the plan may need indexes that are newer than at.
+func (ex *Executor) resume(at txn.Snapshot, c *Plan, x *exec.Context) (leave func()) {
+	t, coll := ex.state.Txn.KV, ex.state.Txn.Catalog
+	altered := func(d *catalog.Table) bool { return d.ID != ex.state.Filling && coll.Original(d.ID) != coll.ByID(d.ID) }
+	if at.Writes == nil || at.Writes.Precedes(ex.state.Txn.LastDefinition) && slices.ContainsFunc(c.Plan.Tables, altered) ||
+		c.validFrom > at.Timestamp(t.Meta()) {
+		return func() {}
+	}
+	outer := t.Resume(at)
+	x.Txn.At.Writes = at.Writes
+	return func() { t.LeaveCall(outer) }
 }
 
 // OpenOptions has the fields of exec.Context that a portal sets.
@@ -113,6 +123,9 @@ func (ex *Executor) MarkForCall(stable bool) run.Call {
 
 // InnermostMark returns the write mark of the running query, or nil.
 func (ex *Executor) InnermostMark() txn.Mark { return ex.env.InnermostMark() }
+
+// QueryCatalog calls exec.Env.QueryCatalog.
+func (ex *Executor) QueryCatalog() *catalog.Collection { return ex.env.QueryCatalog() }
 
 // ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
 func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }
@@ -375,32 +388,57 @@ func (ex *Executor) evalAlone(e ast.Expr) (types.Datum, *types.T, error) {
 	return sink.row[0], c.Columns[0].Type, nil
 }
 
-// PlanArguments returns a plan that computes the arguments of EXECUTE and converts them to the given types. It is nil if there are none.
-func (ex *Executor) PlanArguments(args []ast.Expr, ts []*types.T) (*Plan, error) {
-	if len(args) == 0 {
-		return nil, nil
+// EvalArguments evaluates the arguments of EXECUTE and converts them to the given types. The caller must close the result.
+//
+// As in PostgreSQL, a query does not see what happens while the functions in its arguments run. If keep is set and such a function may
+// write or wait, the result has a snapshot from before the evaluation.
+func (ex *Executor) EvalArguments(list []ast.Expr, ts []*types.T, keep bool) (args routine.Arguments, err error) {
+	args.Types = slices.Clone(ts)
+	if len(list) == 0 {
+		return args, nil
 	}
 	q := &ast.SelectCore{Pos: ast.NoPos}
-	for i, a := range args {
+	for i, a := range list {
 		q.Targets = append(q.Targets, &ast.Target{Pos: ast.NoPos, Expr: &ast.Cast{Pos: ast.NoPos, X: a, Type: typeNameOf(ts[i])}})
 	}
-	ex.state.EnsureTxn()
+	t := ex.state.EnsureTxn()
 	ex.state.SetPath(ex.state.Txn.Catalog)
-	return ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
-}
-
-// EvalArguments runs a result of PlanArguments.
-func (ex *Executor) EvalArguments(c *Plan) ([]types.Datum, error) {
-	if c == nil {
-		return nil, nil
+	var mark txn.Mark
+	if keep { // the planner already runs functions, such as those in the CHECK of a domain for a constant
+		if ex.state.Txn.SnapshotMoves() {
+			t.StepStatement()
+		}
+		mark = t.Mark()
+		defer mark.Close()
+	}
+	calls := ex.state.Txn.Calls
+	c, err := ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
+	if err != nil {
+		return args, err
+	}
+	called := ex.state.Txn.Calls != calls
+	if keep = keep && (called || c.Plan.MayCallUserCode() || c.Plan.Traits.Any(c.Plan.Effects())); keep {
+		if !called {
+			err = ex.state.TakeSnapshot(&plan.Physical{}, 0, 0)
+		}
+		if err == nil {
+			err = t.Settle(ex.state.Ctx, txn.ForTimestamp)
+		}
+		if err != nil {
+			return args, err
+		}
+		args.At = t.Frozen()
 	}
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	sink := &oneRow{}
 	if _, err := exec.Run(ex.state.Ctx, c.Plan, ex.Context(nil, mem), sink); err != nil {
-		return nil, err
+		return args, err
 	}
-	return sink.row, nil
+	if args.Values = sink.row; keep {
+		args.At.Writes = mark.Share()
+	}
+	return args, nil
 }
 
 // typeNameOf returns the name of a type as syntax.

@@ -119,11 +119,12 @@ func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error 
 }
 
 // ExecContext implements routine.Planner.
-func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, params []types.Datum, mem *memory.Account) *exec.Context {
+func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, args routine.Arguments, mem *memory.Account) (*exec.Context, func()) {
 	if h.state.Args.Agent && (NeedsGateway(p.Physical()) || p.(*Plan).private) {
 		_ = h.state.RequireGateway()
 	}
-	return h.Observed(h.nestedContext(ec, params, mem), p.(*Plan), "")
+	x := h.Observed(h.nestedContext(ec, args.Values, mem), p.(*Plan), "")
+	return x, h.resume(args.At, p.(*Plan), x)
 }
 
 // UpdateNested implements routine.Planner.

@@ -36,7 +36,7 @@ func (x *interpreter) call(q *plpgsql.SQL) error {
 	}
 	call := p.Physical().ProcedureCall()
 	if call == nil {
-		_, err := x.finish(p, q.AST, params)
+		_, err := x.finish(p, q.AST, Arguments{Values: params})
 		return err
 	}
 	outputs, err := x.outputTargets(q, call)

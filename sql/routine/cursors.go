@@ -43,6 +43,7 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 		scroll, q = v.bound.Scroll, &plpgsql.Rows{Static: v.bound.Query}
 	}
 	p, st, params, err := x.planCursor(q)
+	defer params.Close()
 	if err != nil {
 		return nil, err
 	}
@@ -86,27 +87,27 @@ func (x *interpreter) cursorScope(b *boundCursor, args []plpgsql.Argument) ([]bi
 	return scope, nil
 }
 
-// planCursor plans the query of a cursor.
-func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, []types.Datum, error) {
+// planCursor plans the query of a cursor. The caller must close the arguments, also after an error.
+func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, Arguments, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", q.Static.AST.Tag())
+			return nil, nil, Arguments{}, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", q.Static.AST.Tag())
 		}
 		p, params, err := x.compile(q.Static, true)
-		return p, &q.Static.Statement, params, err
+		return p, &q.Static.Statement, Arguments{Values: params}, err
 	}
-	statements, params, ts, scope, err := x.dynamic(q)
+	statements, args, err := x.dynamic(q)
 	if err != nil {
-		return nil, nil, nil, err
+		return nil, nil, args, err
 	}
 	if len(statements) != 1 {
-		return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
+		return nil, nil, args, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
 	}
 	if !bind.Handles(statements[0].AST) {
-		return nil, nil, nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", statements[0].AST.Tag())
+		return nil, nil, args, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", statements[0].AST.Tag())
 	}
-	p, err := x.plan(&statements[0], Arguments{params, ts, scope}, true)
-	return p, &statements[0], params, err
+	p, err := x.plan(&statements[0], args, true)
+	return p, &statements[0], args, err
 }
 
 // cursorStatement runs the statements about cursors and transactions.

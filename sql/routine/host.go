@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // Host has the parts of a session that a Runner uses.
@@ -41,7 +42,7 @@ type Session interface {
 	Show(st *parser.Statement, args Arguments) (columns []types.Field, rows []types.Row, err error)
 	// Utility runs a statement without a plan. It returns an error if the statement is not allowed in a function.
 	Utility(st *parser.Statement, args Arguments) error
-	// Prepared returns the prepared statement that an EXECUTE of SQL runs, and the values of its parameters.
+	// Prepared returns the prepared statement that an EXECUTE of SQL runs, and the values of its parameters. The caller must close them.
 	Prepared(st *ast.Execute) (*parser.Statement, Arguments, error)
 }
 
@@ -52,6 +53,15 @@ type Arguments struct {
 	Types  []*types.T
 	// Scope has the names of variables and transition tables. It is nil if the parameters have only numbers.
 	Scope *bind.RoutineScope
+	// At is the snapshot of a prepared query from before the evaluation of its arguments. It is zero if the query takes its own.
+	At txn.Snapshot
+}
+
+// Close releases At.
+func (a Arguments) Close() {
+	if a.At.Writes != nil {
+		a.At.Writes.Close()
+	}
 }
 
 // Plan is a planned statement. It stays valid while Planner.Fresh reports true.
@@ -79,7 +89,8 @@ type Planner interface {
 	// CheckWritable returns an error if a statement writes and the transaction is read-only.
 	CheckWritable(p *plan.Physical, st ast.Statement) error
 	// ExecContext returns the context for a plan that runs while an expression is evaluated with ec.
-	ExecContext(ec *expr.EvalContext, p Plan, params []types.Datum, mem *memory.Account) *exec.Context
+	// The execution has the snapshot args.At, if there is one, until leave is called.
+	ExecContext(ec *expr.EvalContext, p Plan, args Arguments, mem *memory.Account) (x *exec.Context, leave func())
 	// UpdateNested copies the current role and search path, and the start of the transaction, to a nested evaluation context.
 	UpdateNested(ec *expr.EvalContext)
 }

@@ -134,7 +134,7 @@ func (x *interpreter) plan(st *parser.Statement, args Arguments, cursor bool) (P
 		if err != nil || !p.Physical().Fit.Guessed && len(p.Physical().Fit.Questions) == 0 {
 			return p, err
 		}
-		return x.newPlan(st, Arguments{args.Values, slices.Clone(p.Physical().Params), args.Scope}, cursor)
+		return x.newPlan(st, Arguments{Values: args.Values, Types: slices.Clone(p.Physical().Params), Scope: args.Scope}, cursor)
 	})
 }
 
@@ -187,7 +187,7 @@ func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum)
 		return d, t, err
 	}
 	d := types.Null
-	rows, err := x.start(p, q.AST, params, func(rows *source) error {
+	rows, err := x.start(p, q.AST, Arguments{Values: params}, func(rows *source) error {
 		row, err := rows.next()
 		if err != nil || row == nil {
 			return err
@@ -262,14 +262,15 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 		if err != nil {
 			return nil, err
 		}
-		return x.start(p, q.Static.AST, params, read)
+		return x.start(p, q.Static.AST, Arguments{Values: params}, read)
 	}
-	statements, params, ts, scope, err := x.dynamic(q)
+	statements, args, err := x.dynamic(q)
 	if err != nil {
 		return nil, err
 	}
+	defer args.Close()
 	if len(statements) == 1 && !bind.Handles(statements[0].AST) {
-		if r, err := x.show(&statements[0], Arguments{params, ts, scope}); r != nil || err != nil {
+		if r, err := x.show(&statements[0], args); r != nil || err != nil {
 			if err == nil {
 				err = read(r)
 			}
@@ -279,11 +280,11 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 	if len(statements) != 1 || !bind.Handles(statements[0].AST) {
 		return nil, sqlstate.New(sqlstate.SyntaxError, "EXECUTE of a statement that returns no rows")
 	}
-	p, err := x.plan(&statements[0], Arguments{params, ts, scope}, false)
+	p, err := x.plan(&statements[0], args, false)
 	if err != nil {
 		return nil, err
 	}
-	return x.start(p, statements[0].AST, params, read)
+	return x.start(p, statements[0].AST, args, read)
 }
 
 // show runs EXPLAIN or SHOW. It returns nil for other statements without a plan, and an error if the function may not run such
@@ -299,23 +300,24 @@ func (x *interpreter) show(st *parser.Statement, args Arguments) (*source, error
 	return &source{host: x.host, columns: columns, ahead: rows}, nil
 }
 
-// dynamic evaluates the text and the parameters of an EXECUTE. Transition tables are additional parameters. scope contains their
-// names, or is nil if there are none.
-func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, params []types.Datum, ts []*types.T, scope *bind.RoutineScope, err error) {
+// dynamic evaluates the text and the parameters of an EXECUTE. Transition tables are additional parameters. The caller must close
+// the arguments.
+func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, _ Arguments, err error) {
 	text, null, err := x.text(q.Dynamic)
 	if err != nil {
-		return nil, nil, nil, nil, err
+		return nil, Arguments{}, err
 	}
 	if null {
-		return nil, nil, nil, nil, sqlstate.New(sqlstate.NullValueNotAllowed, "query string argument of EXECUTE is null")
+		return nil, Arguments{}, sqlstate.New(sqlstate.NullValueNotAllowed, "query string argument of EXECUTE is null")
 	}
-	params, ts = make([]types.Datum, len(q.Using)), make([]*types.T, len(q.Using))
+	var scope *bind.RoutineScope
+	params, ts := make([]types.Datum, len(q.Using)), make([]*types.T, len(q.Using))
 	for i, u := range q.Using {
 		if params[i], ts[i], err = x.evaluate(u); err == nil {
 			err = x.ec.Meter.KeepRow(params[i : i+1])
 		}
 		if err != nil {
-			return nil, nil, nil, nil, err
+			return nil, Arguments{}, err
 		}
 		ts[i] = ts[i].WithCollation(0) // USING passes only the value
 	}
@@ -329,22 +331,23 @@ func (x *interpreter) dynamic(q *plpgsql.Rows) (statements []parser.Statement, p
 		params, ts, scope.Tables = append(params, v.value), append(ts, v.t), append(scope.Tables, v.table)
 	}
 	if statements, err = x.parseSQL(text); err == nil && len(statements) == 1 {
-		st, args, err := x.resolve(&statements[0], Arguments{params, ts, scope})
-		if err != nil {
-			return nil, nil, nil, nil, err
+		if execute, ok := statements[0].AST.(*ast.Execute); ok {
+			st, args, err := x.prepared(execute)
+			if err == nil {
+				statements[0] = *st // the memory of the tree is accounted for as long as this slice lives
+			}
+			return statements, args, err
 		}
-		statements[0] = *st // the memory of the tree is accounted for as long as this slice lives
-		return statements, args.Values, args.Types, args.Scope, nil
 	}
-	return statements, params, ts, scope, err
+	return statements, Arguments{Values: params, Types: ts, Scope: scope}, err
 }
 
-// resolve replaces an EXECUTE of SQL by its prepared statement. It returns other statements unchanged.
-func (x *interpreter) resolve(st *parser.Statement, args Arguments) (*parser.Statement, Arguments, error) {
-	if execute, ok := st.AST.(*ast.Execute); ok {
-		return x.host.Prepared(execute)
+// prepared returns the statement that an EXECUTE of SQL runs. The caller must close the arguments.
+func (x *interpreter) prepared(st *ast.Execute) (*parser.Statement, Arguments, error) {
+	if !x.volatile() {
+		return nil, Arguments{}, notVolatile(st)
 	}
-	return st, args, nil
+	return x.host.Prepared(st)
 }
 
 // volatile reports whether the queries of the routine may write, and take snapshots of their own.
@@ -359,7 +362,7 @@ func (r *Runner) asQuery(volatile bool, p Plan, run func() error) error {
 }
 
 // start is like Runner.query for a usable plan of the routine. It first checks that the statement may write if it does.
-func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read func(*source) error) (*source, error) {
+func (x *interpreter) start(p Plan, st ast.Statement, args Arguments, read func(*source) error) (*source, error) {
 	if physical := p.Physical(); !physical.ReadOnly {
 		if !x.volatile() {
 			return nil, notVolatile(st)
@@ -368,15 +371,18 @@ func (x *interpreter) start(p Plan, st ast.Statement, params []types.Datum, read
 			return nil, err
 		}
 	}
-	return x.query(x.ec, x.volatile(), p, slices.Clone(params), read) // the caller reuses params before the statement ends
+	args.Values = slices.Clone(args.Values) // the caller reuses them before the statement ends
+	return x.query(x.ec, x.volatile(), p, args, read)
 }
 
 // query starts a plan, and calls read. The query may start over until read returns, so read may be called several times. It must take
 // all rows that the routine needs, or suspend the query. The caller must close the result.
-func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, params []types.Datum, read func(*source) error) (rows *source, _ error) {
+func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, args Arguments, read func(*source) error) (rows *source, _ error) {
 	err := r.asQuery(volatile, p, func() (err error) {
 		rows = &source{host: r.host, columns: fieldsOf(p.Physical()), mem: r.host.Memory().NewAccount()}
-		if rows.cursor, err = exec.Open(ec.Ctx, p.Physical(), r.host.ExecContext(ec, p, params, rows.mem)); err == nil {
+		x, leave := r.host.ExecContext(ec, p, args, rows.mem)
+		defer leave()
+		if rows.cursor, err = exec.Open(ec.Ctx, p.Physical(), x); err == nil {
 			err = read(rows)
 		}
 		if err != nil {
@@ -415,15 +421,16 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		return x.finish(p, q.Static.AST, params)
+		return x.finish(p, q.Static.AST, Arguments{Values: params})
 	}
-	statements, params, ts, scope, err := x.dynamic(q)
+	statements, args, err := x.dynamic(q)
 	if err != nil {
 		return 0, err
 	}
+	defer args.Close()
 	n := int64(0)
 	for i := range statements {
-		if n, err = x.executeOne(&statements[i], Arguments{params, ts, scope}); err != nil {
+		if n, err = x.executeOne(&statements[i], args); err != nil {
 			return 0, err
 		}
 	}
@@ -431,10 +438,12 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 }
 
 // executeOne is like perform for one statement of a dynamic text.
-func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (int64, error) {
-	st, args, err := x.resolve(st, args)
-	if err != nil {
-		return 0, err
+func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (_ int64, err error) {
+	if execute, ok := st.AST.(*ast.Execute); ok {
+		if st, args, err = x.prepared(execute); err != nil {
+			return 0, err
+		}
+		defer args.Close()
 	}
 	if !bind.Handles(st.AST) {
 		return 0, x.utility(st, args)
@@ -443,11 +452,11 @@ func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (int64, e
 	if err != nil {
 		return 0, err
 	}
-	return x.finish(p, st.AST, args.Values)
+	return x.finish(p, st.AST, args)
 }
 
-func (x *interpreter) finish(p Plan, st ast.Statement, params []types.Datum) (n int64, err error) {
-	rows, err := x.start(p, st, params, func(rows *source) error {
+func (x *interpreter) finish(p Plan, st ast.Statement, args Arguments) (n int64, err error) {
+	rows, err := x.start(p, st, args, func(rows *source) error {
 		rows.wants(0)
 		n = 0
 		for {
@@ -493,7 +502,7 @@ func (r *Runner) Query(ec *expr.EvalContext, name, text string, read expr.QueryR
 		if err != nil {
 			return err
 		}
-		rows, err := x.start(p, statements[0].AST, nil, func(rows *source) error { return read(rows.columns, rows.next) })
+		rows, err := x.start(p, statements[0].AST, Arguments{}, func(rows *source) error { return read(rows.columns, rows.next) })
 		if err == nil {
 			rows.close()
 		}

@@ -183,7 +183,7 @@ func inputsOf(f *catalog.Function, args []types.Datum) []types.Datum {
 
 // runQuery is like query for a statement that ends when read returns.
 func (r *Runner) runQuery(ec *expr.EvalContext, volatile bool, p Plan, params []types.Datum, read func(*source) error) error {
-	rows, err := r.query(ec, volatile, p, params, read)
+	rows, err := r.query(ec, volatile, p, Arguments{Values: params}, read)
 	if err == nil {
 		rows.close()
 	}

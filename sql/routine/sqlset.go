@@ -55,7 +55,9 @@ func (s *sqlSet) start(volatile bool) (err error) {
 	if s.body, last, err = r.runToLast(s.ec, s.call, s.function, s.args); last == nil || err != nil {
 		return err
 	}
-	s.rows, err = r.query(s.ec, volatile, last, run.CloneRow(s.args), func(rows *source) error { return rows.readAndSuspend(1, volatile) })
+	s.rows, err = r.query(s.ec, volatile, last, Arguments{Values: run.CloneRow(s.args)}, func(rows *source) error {
+		return rows.readAndSuspend(1, volatile)
+	})
 	if err == nil {
 		r.suspended = append(r.suspended, s.rows)
 	}

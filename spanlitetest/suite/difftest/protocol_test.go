@@ -165,6 +165,27 @@ func TestResultsOfRules(t *testing.T) {
 	}
 }
 
+// TestDefinitionsBetweenBindAndExecute shows that a bound query does not see the later definitions of another session.
+func TestDefinitionsBetweenBindAndExecute(t *testing.T) {
+	p := newPair(t, "bound_definitions")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("bound_definitions")), newPeer(t, p.spanlite, shared.spanlite("bound_definitions"))
+	const setUp = `drop view if exists shown, later; create view shown as select 1 as a;
+		create or replace function count_later() returns bigint stable language plpgsql as
+		$$ begin return (select count(*) from pg_class where relname = 'later'); end $$`
+	for _, text := range []string{
+		"select pg_get_viewdef(to_regclass('shown'))",
+		"select count_later()",
+		"select pg_try_advisory_xact_lock(81) from pg_class where relname = 'later'",
+	} {
+		steps := []protocolStep{
+			{action: interfere, interference: setUp}, send(&pgproto3.Query{String: "begin"}), bindPortal(text),
+			{action: interfere, interference: "create view later as select 1; create or replace view shown as select 2 as a"},
+			send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), send(&pgproto3.Query{String: "rollback"}),
+		}
+		require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)), text)
+	}
+}
+
 // bindPortal binds a query to the portal p.
 func bindPortal(query string) protocolStep {
 	return send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Sync{})
@@ -288,7 +309,7 @@ func (p *peer) play(setUp string, steps []protocolStep) []string {
 			p.look()
 		case interfere:
 			p.await()
-			p.observe("update t set n = -1 where id = 1")
+			p.observe(cmp.Or(s.interference, "update t set n = -1 where id = 1"))
 		case cancelWait:
 			p.cancel(s.messages)
 		case disconnect:

@@ -26,6 +26,8 @@ type protocolStep struct {
 	messages []message
 	// partial are the last bytes before a disconnect. They may be the beginning of a message.
 	partial []byte
+	// interference replaces the usual statement of the action interfere.
+	interference string
 }
 
 type stepAction string

@@ -62,7 +62,7 @@ func userRules(r *reader, t *catalog.Table) {
 func pgRules(r *reader) {
 	r.written("", "tablename", func(t *catalog.Table) {
 		for i := range t.Rules {
-			def, ok := RuleDef(r.ctx, r.cat, r.definer(), t.Rules[i].OID, false)
+			def, ok := RuleDef(r.ctx, r.cat, r.cat, r.definer(), t.Rules[i].OID, false)
 			if !ok {
 				continue
 			}
@@ -74,17 +74,18 @@ func pgRules(r *reader) {
 	})
 }
 
-// RuleDef implements pg_get_ruledef. ok is false if there is no rule with the OID.
-func RuleDef(ctx context.Context, c *catalog.Collection, d Definer, id catalog.ID, pretty bool) (def string, ok bool) {
-	rel, isRelation := c.Owner(id).(catalog.Relation)
-	if v := viewOf(c.ByID(id)); v != nil {
+// RuleDef implements pg_get_ruledef. ok is false if there is no rule with the OID. The rule comes from the catalog at, and
+// the names in it from c.
+func RuleDef(ctx context.Context, at, c *catalog.Collection, d Definer, id catalog.ID, pretty bool) (def string, ok bool) {
+	rel, isRelation := at.Owner(id).(catalog.Relation)
+	if v := viewOf(at.ByID(id)); v != nil {
 		rel, isRelation = v, true
 	}
-	if !isRelation || catalog.Written(rel) == nil {
+	if !isRelation || catalog.Written(rel) == nil || c.ByID(rel.Head().ID) == nil {
 		return "", false
 	}
 	t := catalog.Written(rel)
-	name := relationName(ctx, c, &t.Header, pretty)
+	name := relationName(ctx, c, c.ByID(t.ID).Head(), pretty)
 	if t.ID == id {
 		return "CREATE RULE \"_RETURN\" AS\n    ON SELECT TO " + name + " DO INSTEAD " + d.ViewQuery(ctx, c, rel.(*catalog.View), pretty), true
 	}

@@ -91,8 +91,8 @@ type Env struct {
 		SequenceRow(ctx context.Context, seq *catalog.Sequence) (types.Row, error)
 	}
 
-	// innermostMark is the write mark of the innermost execution or call.
-	innermostMark txn.Mark
+	// innermost belongs to the innermost execution or call.
+	innermost Visible
 	// nested is the snapshot of new executions in the same transaction, unless this has taken a later one (NestAtNewest).
 	nested txn.View
 }

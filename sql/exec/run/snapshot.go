@@ -2,6 +2,7 @@ package run
 
 import (
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -19,11 +20,21 @@ import (
 //	check or action of a foreign key       newest                         none
 //
 // A mark makes the transaction keep the writes that later ones replace. So an execution takes one only if a later write is possible.
+//
+// The catalog has neither timestamps nor marks. So an execution keeps a copy of it, if definitions can change before it reads them.
+
+// Visible is the part of a snapshot that a query passes on to its stable functions.
+type Visible struct {
+	// mark is the last own write that the reads see. It is nil if they cannot meet a later one.
+	mark txn.Mark
+	// definitions is the catalog that the system catalogs show. It is nil if they show the present one.
+	definitions *catalog.Collection
+}
 
 // AtSnapshot returns the transaction at the snapshot of the execution.
 func (r *State) AtSnapshot() Txn {
 	t := r.WithWrites()
-	t.At.Writes = r.mark
+	t.At.Writes = r.visible.mark
 	if r.Cache != nil {
 		t.From = r.Cache
 	}
@@ -36,33 +47,50 @@ func (r *State) WithWrites() Txn { return r.Txn }
 // ChooseMark chooses the write mark, before the first read. rereads says that the execution itself reads after it has written.
 func (r *State) ChooseMark(rereads bool) {
 	switch p := r.Plan; {
-	case r.mark != nil:
+	case r.visible.mark != nil:
 	case r.Txn.At.Writes != nil: // the query has taken its snapshot before the execution
-		r.mark, r.Txn.At.Writes = r.Txn.At.Writes.Share(), nil
-	case r.Stable && r.innermostMark != nil:
-		r.mark = r.innermostMark.Share()
+		r.visible.mark, r.Txn.At.Writes = r.Txn.At.Writes.Share(), nil
+	case r.Stable && r.innermost.mark != nil:
+		r.visible.mark = r.innermost.mark.Share()
 	case rereads, (len(p.Relations) > 0 || p.Traits.Any(expr.ReadsSnapshot)) && p.MayCallUserCode(): // a stable function can call a volatile one
-		r.mark = r.Txn.Mark()
+		r.visible.mark = r.Txn.Mark()
 	}
 }
 
 // HideLaterWrites takes a write mark, unless the execution has one.
 func (r *State) HideLaterWrites() { r.ChooseMark(true) }
 
+// ChooseDefinitions chooses the catalog that the system catalogs show, before the first read. suspended says that other statements may
+// run before the execution ends.
+func (r *State) ChooseDefinitions(suspended bool) {
+	p := r.Plan
+	switch {
+	case r.visible.definitions != nil:
+	case r.Stable && r.innermost.definitions != nil:
+		r.visible.definitions = r.innermost.definitions
+	case r.Virtual.Catalog == nil:
+	case suspended && (p.ReadsDefinitions || p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession)), p.ReadsDefinitions && p.Traits.Any(expr.MayWrite):
+		r.visible.definitions = catalog.Frozen(r.Virtual.Catalog)
+	}
+}
+
+// QueryCatalog returns the catalog at the snapshot of the innermost query, or nil if this is the present one.
+func (e *Env) QueryCatalog() *catalog.Collection { return e.innermost.definitions }
+
 // CloseMark releases the write mark after the last read.
 func (r *State) CloseMark() {
-	if r.mark != nil {
-		r.mark.Close()
-		r.mark = nil
+	if r.visible.mark != nil {
+		r.visible.mark.Close()
+		r.visible.mark = nil
 	}
 }
 
 // ChangedSinceMark reports whether the transaction has a newer version of a row than the one that the execution reads.
 func (r *State) ChangedSinceMark(key []byte) (bool, error) {
-	if r.mark == nil {
+	if r.visible.mark == nil {
 		return false, nil
 	}
-	return r.mark.Changed(r.Ctx, key)
+	return r.visible.mark.Changed(r.Ctx, key)
 }
 
 // DeletedSinceMark reports whether the transaction has deleted a row that the execution reads. A move to another key does not count.
@@ -70,7 +98,7 @@ func (r *State) DeletedSinceMark(key []byte) (bool, error) {
 	if changed, err := r.ChangedSinceMark(key); !changed || err != nil {
 		return false, err
 	}
-	key, err := r.Txn.FindRow(r.Ctx, key, r.mark, txn.Locking{})
+	key, err := r.Txn.FindRow(r.Ctx, key, r.visible.mark, txn.Locking{})
 	if key == nil || err != nil {
 		return false, err
 	}
@@ -87,8 +115,9 @@ func (r *State) AcceptMovedRow([]byte) bool {
 
 // Call is a running call of a function or trigger.
 type Call struct {
-	env         *Env
-	outer, mark txn.Mark
+	env   *Env
+	outer Visible
+	mark  txn.Mark
 }
 
 // MarkForCall sets the write mark for the queries of a function in t. The caller must call Leave on the result.
@@ -96,23 +125,23 @@ type Call struct {
 // A volatile function has none, because each of its queries takes its own. A stable function has that of the calling query. If an
 // expression of PL/pgSQL calls it, there is no such query, so it takes a new one.
 func (e *Env) MarkForCall(t *txn.Txn, stable bool) Call {
-	c := Call{env: e, outer: e.innermostMark}
+	c := Call{env: e, outer: e.innermost}
 	if !stable {
-		e.innermostMark = nil
-	} else if c.outer == nil {
+		e.innermost = Visible{}
+	} else if c.outer.mark == nil {
 		c.mark = t.Mark()
-		e.innermostMark = c.mark
+		e.innermost.mark = c.mark
 	}
 	return c
 }
 
 // Leave ends the call.
 func (c Call) Leave() {
-	c.env.innermostMark = c.outer
+	c.env.innermost = c.outer
 	if c.mark != nil {
 		c.mark.Close()
 	}
 }
 
 // InnermostMark returns the write mark that a stable function has at the moment. It may be nil.
-func (e *Env) InnermostMark() txn.Mark { return e.innermostMark }
+func (e *Env) InnermostMark() txn.Mark { return e.innermost.mark }

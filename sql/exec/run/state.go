@@ -8,7 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
-	"github.com/spanlite/spanlite/txn"
 )
 
 // State is the state of one execution that all its operators share. It belongs to the goroutine of the statement.
@@ -24,23 +23,23 @@ type State struct {
 	// Returned is the number of batches that the cursor has returned.
 	Returned int
 
-	// mark is the last own write that the reads see (snapshot.go). It is nil if they cannot meet a later one.
-	mark txn.Mark
+	// visible is the part of the snapshot besides the timestamp (snapshot.go).
+	visible Visible
 	// workers is nil before the first task.
 	workers *workerPool
 	chunks  chunkCache
 }
 
 // Enter makes r the innermost execution of its session. The caller must pass the result to Leave.
-func (r *State) Enter() (outer txn.Mark) {
+func (r *State) Enter() (outer Visible) {
 	*r.Active = append(*r.Active, r.Plan)
-	outer, r.innermostMark = r.innermostMark, r.mark
+	outer, r.innermost = r.innermost, r.visible
 	return outer
 }
 
 // Leave returns the session to the outer execution.
-func (r *State) Leave(outer txn.Mark) {
-	r.innermostMark = outer
+func (r *State) Leave(outer Visible) {
+	r.innermost = outer
 	*r.Active = (*r.Active)[:len(*r.Active)-1]
 	r.Returned++
 }

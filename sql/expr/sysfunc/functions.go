@@ -1,6 +1,7 @@
 package sysfunc
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -40,6 +41,9 @@ func (c *call) id(i int) catalog.ID { return catalog.ID(c.args[i].OID()) }
 
 // flag returns argument i as a boolean, or false if it is missing.
 func (c *call) flag(i int) bool { return i < len(c.args) && c.args[i].Bool() }
+
+// rules returns the catalog for the queries of views and rules. PostgreSQL reads only these at the snapshot of the calling query.
+func (c *call) rules() *catalog.Collection { return cmp.Or(c.host.QueryCatalog(), c.coll) }
 
 func (c *call) definitions() Definitions { return Definitions{c.host} }
 func (c *call) names() Names             { return Names{c.host} }
@@ -127,7 +131,7 @@ var functions = map[string]body{
 		return textOr(system.TriggerDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	}),
 	"pg_get_ruledef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
-		return textOr(system.RuleDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
+		return textOr(system.RuleDef(c.ec.Ctx, c.rules(), c.coll, c.definitions(), c.id(0), c.flag(1)))
 	}),
 	"pg_get_indexdef(oid) (oid, int4, bool) returns text": printsSQL((*call).indexDef),
 
@@ -401,11 +405,11 @@ func (c *call) viewDef() (types.Datum, error) {
 		}
 		id = catalog.ID(oid)
 	}
-	v, ok := c.coll.ByID(id).(*catalog.View)
-	if t, is := c.coll.ByID(id).(*catalog.Table); is && t.Materialized() {
+	v, ok := c.rules().ByID(id).(*catalog.View)
+	if t, is := c.rules().ByID(id).(*catalog.Table); is && t.Materialized() {
 		v, ok = t.AsView(), true
 	}
-	if ok {
+	if ok && c.coll.ByID(id) != nil {
 		pretty := len(c.args) > 1 && (c.args[1].Family() == types.FamInt || c.args[1].Bool())
 		return textDatum(c.definitions().ViewQuery(c.ec.Ctx, c.coll, v, pretty)), nil
 	}
