@@ -170,8 +170,6 @@ type Op struct {
 	Lock     LockStrength
 	IfAbsent bool
 	Mode     ScanMode
-	// UnderLockUpdate says that the transaction had LockUpdate on the key when it made an OpPut. The version records this (Exclusive).
-	UnderLockUpdate bool
 	Hints
 
 	Key, EndKey keys.Key

@@ -256,10 +256,10 @@ func appendOp(dst []byte, o *Op) []byte {
 	if o.IfAbsent {
 		f |= opIfAbsent
 	}
-	if o.UnderLockUpdate {
+	if o.Lineage.UnderLockUpdate {
 		f |= opUnderLockUpdate
 	}
-	if l := o.Lineage; l != (Lineage{}) {
+	if l := o.Lineage; l.HasWrites() {
 		f |= opLineage
 		dst = appendBool(appendU32(appendU32(dst, l.Replaced), l.Amended), l.Amendment)
 	}
@@ -382,10 +382,11 @@ func (c Codec) decodeOp(r *WireReader, o *Op) error {
 		r.fail("unknown operation field")
 	}
 	has := func(bit uint32) bool { return f&bit != 0 && r.err == nil }
-	o.Reverse, o.Commit, o.IfAbsent, o.UnderLockUpdate = has(opReverse), has(opCommit), has(opIfAbsent), has(opUnderLockUpdate)
+	o.Reverse, o.Commit, o.IfAbsent = has(opReverse), has(opCommit), has(opIfAbsent)
 	if has(opLineage) {
 		o.Lineage = Lineage{Replaced: r.U32(), Amended: r.U32(), Amendment: r.bool()}
 	}
+	o.Lineage.UnderLockUpdate = has(opUnderLockUpdate)
 	switch o.Kind {
 	case OpGet, OpScan, OpRefresh:
 		o.NoWrite, o.Commit = o.Commit, false

@@ -102,8 +102,8 @@ func (t *TxnMeta) Ignore(more ...SeqRange) {
 	}
 }
 
-// Lineage describes the writes of a key that a later write has overwritten in the buffer of their transaction. The zero value suits
-// an ordinary write.
+// Lineage describes what a transaction has done to a key before a write, such as the writes that this one has overwritten in the buffer.
+// The zero value suits an ordinary write.
 type Lineage struct {
 	// Replaced is the sequence number of the last write that has followed a deletion of the key, or 0. The value then belongs to another
 	// row than the previous version.
@@ -111,7 +111,12 @@ type Lineage struct {
 	// Amendment says that the write only adds metadata. Amended is then the sequence number of the last other write, or 0.
 	Amended   uint32
 	Amendment bool
+	// UnderLockUpdate says that the transaction had LockUpdate on the key. The version records this (Exclusive).
+	UnderLockUpdate bool
 }
+
+// HasWrites reports whether l describes earlier writes or an amendment.
+func (l Lineage) HasWrites() bool { return l.Replaced != 0 || l.Amended != 0 || l.Amendment }
 
 // Changed returns OwnWrites.Changed for a write with the sequence number seq.
 func (l Lineage) Changed(seq uint32) uint32 {

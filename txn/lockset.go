@@ -131,7 +131,7 @@ func (s *lockSet) markExclusive(writes []kv.Op) {
 	for i := range s.keys {
 		if l := &s.keys[i]; l.Strength == kv.LockUpdate && l.ReadTS != hlc.Max {
 			if at, written := f.find(l.Key); written && l.Seq < writes[at].Lineage.Changed(writes[at].Seq) {
-				writes[at].UnderLockUpdate = true
+				writes[at].Lineage.UnderLockUpdate = true
 			}
 		}
 	}

@@ -83,7 +83,7 @@ func (t *Txn) Frozen() (s Snapshot) {
 
 // Mark is a position in the writes of a transaction, like a command ID in PostgreSQL. It ends with its transaction, and with Restart.
 type Mark interface {
-	// Changed reports whether the transaction has written a key since the mark. See Txn.LastWrite.
+	// Changed reports whether the transaction has written a key since the mark. See Txn.OwnWrites.
 	Changed(ctx context.Context, key []byte) (bool, error)
 	// Precedes reports whether the mark hides the write with a sequence number.
 	Precedes(seq uint32) bool
@@ -127,8 +127,8 @@ func (m *mark) Changed(ctx context.Context, key []byte) (bool, error) {
 	if t == nil {
 		return false, nil
 	}
-	seq, err := t.LastWrite(ctx, key, m.at.seq)
-	return seq != 0, err
+	own, err := t.OwnWrites(ctx, key, m.at.seq)
+	return own.Changed > m.at.seq, err
 }
 
 func (m *mark) Precedes(seq uint32) bool { return m.at.seq < seq }
@@ -163,20 +163,8 @@ func (t *Txn) HasMarks() bool { return len(t.marks) > 0 }
 // mayRollBack reports whether a savepoint could undo writes. Marks are savepoints too, but the transaction never rolls back to one.
 func (t *Txn) mayRollBack() bool { return len(t.savepoints) > len(t.marks) }
 
-// LastWrite returns the sequence number of the transaction's last write of key, or 0 if it is not above since. It ignores Write.Amend.
-// It sends a request only if the write may have spilled.
-func (t *Txn) LastWrite(ctx context.Context, key []byte, since uint32) (uint32, error) {
-	if w, _ := t.buf.get(key); w.Changed(w.seq) > since {
-		return w.Changed(w.seq), nil
-	}
-	own, err := t.OwnWrites(ctx, key, since)
-	if own.Changed <= since {
-		return 0, err
-	}
-	return own.Changed, err
-}
-
 // OwnWrites describes the transaction's writes of key. It may leave out those up to the sequence number since.
+// It sends a request only if a later write may have spilled.
 func (t *Txn) OwnWrites(ctx context.Context, key []byte, since uint32) (spilled kv.OwnWrites, err error) {
 	if t.IsTemporary(key) {
 		return t.temp.ownWrites(key)

@@ -56,10 +56,10 @@ func TestTemporaryKeys(t *testing.T) {
 			require.NoError(t, tx.ReadKeys(ctx, at, reads, txn.KeyOptions{}))
 			require.Equal(t, reads[0].Value, reads[1].Value)
 			require.True(t, !reads[0].Found || (reads[0].TS == 0) == (reads[1].TS == 0))
-			lasting, err1 := tx.LastWrite(ctx, pair[0], 0)
-			temporary, err2 := tx.LastWrite(ctx, pair[1], 0)
+			lasting, err1 := tx.OwnWrites(ctx, pair[0], 0)
+			temporary, err2 := tx.OwnWrites(ctx, pair[1], 0)
 			require.NoError(t, errors.Join(err1, err2))
-			require.Equal(t, lasting == 0, temporary == 0)
+			require.Equal(t, lasting.Changed == 0, temporary.Changed == 0)
 			opt := txn.ScanOptions{Reverse: step%2 == 0, MaxRows: r.Int64N(8)}
 			want, err := all(ctx, tx, "p", "q", opt)
 			require.NoError(t, err)

@@ -15,7 +15,7 @@ type Write struct {
 	// Blind says that the caller knows the key to be absent, or to exist if it is deleted. The commit may then write the key without
 	// a read. Nothing verifies this, and only statistics depend on it.
 	Blind bool
-	// Amend marks a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and LastWrite.
+	// Amend marks a write that only adds metadata to earlier writes of the transaction. It does not count for Writes and OwnWrites.
 	Amend bool
 	// Claimant, if set, makes the write a claim: the key must not exist (claim.go). If it does, the error of Claimant is the result of
 	// this call, of a later one, or of Commit. The caller must then roll back to a savepoint before its first unverified claim.

@@ -240,8 +240,6 @@ type IntentRequest struct {
 	Seq     uint32
 	Txn     *kv.TxnMeta
 	Lineage kv.Lineage
-	// UnderLockUpdate is as in kv.Op.
-	UnderLockUpdate bool
 	// Strength is that of the lock for which a spilled version stands. NoIntents is as in ReadOptions. Only WriteSpilled uses them.
 	Strength  kv.LockStrength
 	NoIntents bool
@@ -260,7 +258,7 @@ type IntentRequest struct {
 }
 
 func (r *IntentRequest) flags() byte {
-	return flagsOf(r.Deleted, r.Lineage.Replaced != 0, r.UnderLockUpdate)
+	return flagsOf(r.Deleted, r.Lineage.Replaced != 0, r.Lineage.UnderLockUpdate)
 }
 
 // ErrExists means that the key of an IntentRequest with IfAbsent has a value. Nothing was written.

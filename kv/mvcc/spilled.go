@@ -234,7 +234,7 @@ func WriteSpilled(c *Cursor, w *storage.Batch, req *IntentRequest, d *Stats) (hl
 	}
 	v := append(c.val[:0], head)
 	v = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint64(v, uint64(tagOf(req.Txn.ID))), req.Seq)
-	if l := req.Lineage; l != (kv.Lineage{}) {
+	if l := req.Lineage; l.HasWrites() {
 		v[0] |= headLineage
 		v = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(v, l.Changed(req.Seq)), l.Replaced)
 	}
@@ -349,7 +349,7 @@ func Unspill(c *Cursor, w *storage.Batch, key keys.Key, txn *kv.TxnMeta, d *Stat
 			req.Lineage.Replaced = v.ownWrites().Replaced
 		}
 		if !txn.Ignored(v.seq()) && v.plain()[0] == flagExclusive {
-			req.UnderLockUpdate = true
+			req.Lineage.UnderLockUpdate = true
 		}
 		removeSpilled(w, key, ts, v, d)
 	})

@@ -166,7 +166,7 @@ func Put(w *storage.Batch, key keys.Key, ts hlc.Timestamp, value []byte, prev Ne
 
 // Commit is Put or Delete for a write of a transaction. The version also records what Cursor.ChangesSince needs.
 func Commit(w *storage.Batch, o *kv.Op, ts hlc.Timestamp, prev Newest, d *Stats) {
-	putVersion(w, o.Key, ts, flagsOf(o.Kind == kv.OpDelete, o.Replaces(), o.UnderLockUpdate), o.Value, prev, d)
+	putVersion(w, o.Key, ts, flagsOf(o.Kind == kv.OpDelete, o.Replaces(), o.Lineage.UnderLockUpdate), o.Value, prev, d)
 }
 
 func putVersion(w *storage.Batch, key keys.Key, ts hlc.Timestamp, flags byte, value []byte, prev Newest, d *Stats) {

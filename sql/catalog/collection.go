@@ -85,7 +85,7 @@ func Unrecorded(c *Collection) *Collection {
 }
 
 // Frozen returns a read-only copy of c that does not see later changes, neither those of its transaction nor those of others.
-func Frozen(c *Collection) *Collection {
+func (c *Collection) Frozen() *Collection {
 	d := Unrecorded(c)
 	d.historical = c.snapshot()
 	d.changeIndex = changeIndex{

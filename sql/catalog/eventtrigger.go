@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"maps"
 	"slices"
 )
 
@@ -68,16 +67,6 @@ type Address struct {
 type DroppedObject struct {
 	Address
 	Original, Normal, Temporary bool
-}
-
-// Frozen returns a copy of c for reading, which later changes of the transaction do not affect.
-func (c *Collection) Frozen() *Collection {
-	f := Unrecorded(c)
-	f.changed, f.names, f.parts = make(map[ID]*change, len(c.changed)), maps.Clone(c.names), maps.Clone(c.parts)
-	for id, ch := range c.changed {
-		f.changed[id] = new(*ch)
-	}
-	return f
 }
 
 // Addresses calls yield for the object of a descriptor, and then for its parts, with their names. It omits the kinds of objects

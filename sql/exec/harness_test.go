@@ -153,24 +153,26 @@ func (m *memTxn) Write(ctx context.Context, w txn.Write) error {
 
 var memMeta = kv.TxnMeta{Isolation: kv.ReadCommitted, ReadTS: 1}
 
-func (*memTxn) StepStatement() bool                                       { return false }
-func (*memTxn) Settle(context.Context, txn.Purpose) error                 { return nil }
-func (*memTxn) Frozen() txn.Snapshot                                      { return txn.Snapshot{} }
-func (*memTxn) Resume(txn.Snapshot) txn.Depth                             { return 0 }
-func (*memTxn) LeaveCall(txn.Depth)                                       {}
-func (*memTxn) VerifyKeys(context.Context) error                          { return nil }
-func (*memTxn) VerifyClaims(context.Context) error                        { return nil }
-func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error        { return nil }
-func (*memTxn) UnlockSince(context.Context, uint32) error                 { return nil }
-func (*memTxn) UnlockReads(context.Context, []txn.Read) error             { return nil }
-func (*memTxn) Writes() int                                               { return 0 }
-func (*memTxn) LastWrite(context.Context, []byte, uint32) (uint32, error) { return 0, nil }
-func (*memTxn) XID() uint32                                               { return 3 }
-func (*memTxn) Local(_, _ []byte) bool                                    { return false }
-func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork                 { return nil }
-func (*memTxn) MayHaveWritten(keys.Span, uint32) bool                     { return true }
-func (*memTxn) Meta() *kv.TxnMeta                                         { return &memMeta }
-func (*memTxn) Newest() txn.Snapshot                                      { return txn.Snapshot{} }
+func (*memTxn) StepStatement() bool                                { return false }
+func (*memTxn) Settle(context.Context, txn.Purpose) error          { return nil }
+func (*memTxn) Frozen() txn.Snapshot                               { return txn.Snapshot{} }
+func (*memTxn) Resume(txn.Snapshot) txn.Depth                      { return 0 }
+func (*memTxn) LeaveCall(txn.Depth)                                {}
+func (*memTxn) VerifyKeys(context.Context) error                   { return nil }
+func (*memTxn) VerifyClaims(context.Context) error                 { return nil }
+func (*memTxn) LockKey(context.Context, []byte, txn.Locking) error { return nil }
+func (*memTxn) UnlockSince(context.Context, uint32) error          { return nil }
+func (*memTxn) UnlockReads(context.Context, []txn.Read) error      { return nil }
+func (*memTxn) Writes() int                                        { return 0 }
+func (*memTxn) OwnWrites(context.Context, []byte, uint32) (kv.OwnWrites, error) {
+	return kv.OwnWrites{}, nil
+}
+func (*memTxn) XID() uint32                               { return 3 }
+func (*memTxn) Local(_, _ []byte) bool                    { return false }
+func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork { return nil }
+func (*memTxn) MayHaveWritten(keys.Span, uint32) bool     { return true }
+func (*memTxn) Meta() *kv.TxnMeta                         { return &memMeta }
+func (*memTxn) Newest() txn.Snapshot                      { return txn.Snapshot{} }
 
 // forkingTxn lets tasks read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
 type forkingTxn struct {

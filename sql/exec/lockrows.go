@@ -130,6 +130,9 @@ func (l *lockRowsOp) Next() (*types.Batch, error) {
 			l.snapshot = l.r.Txn.ReadTimestamp()
 		}
 		n := int(min(int64(len(l.rows)), run.LockBatchRows, l.wanted.Certain()))
+		if !l.n.ForChange && l.r.Plan.Traits.Any(expr.MayWrite) {
+			n = 1 // a call for this row may change the next one
+		}
 		l.held, l.moved = l.held[:0], nil
 		for _, at := range l.rows[:n] {
 			l.held = append(l.held, heldRow{at: at})
@@ -226,16 +229,20 @@ func (l *lockRowsOp) hasMoved(key []byte) (moved bool, err error) {
 	return !bytes.Equal(ks[0], key), err
 }
 
-// follow notes that another transaction has moved a held row to a new key. The row is gone if this transaction has changed it there.
+// follow notes that another transaction has moved a held row to a new key. The row is gone if this transaction has changed it there. But
+// UPDATE and DELETE get a row that one of their functions has updated, and report the error.
 func (l *lockRowsOp) follow(h *heldRow, from, to []byte) error {
 	if l.moved == nil {
 		l.moved = make(map[string][]byte)
 	}
 	l.moved[string(from)], h.changed = to, true
-	return l.r.WithWrites().GetMany(l.r.Ctx, [][]byte{to}, txn.Locking{Strength: kv.LockKeyShare, NoWrite: true}, func(_ int, _ []byte, ts hlc.Timestamp) error {
-		h.gone = ts == 0
-		return nil
-	})
+	own, err := l.r.Txn.OwnWrites(l.r.Ctx, to, 0)
+	if h.gone = own.Changed != 0; h.gone && !own.Deleted && l.n.ForChange && err == nil {
+		var byFunction bool
+		byFunction, err = l.changedByTransaction(to)
+		h.gone = !byFunction
+	}
+	return err
 }
 
 // changedByTransaction reports whether the transaction has changed a row of the input. For UPDATE and DELETE, the changes by the statement

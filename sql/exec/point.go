@@ -146,7 +146,7 @@ func (pt *Point) setLockRows(exprs []expr.Expr, l *plan.PLockRows) bool {
 		exprs, in = out, p.Input
 	}
 	pt.project = exprs
-	return pt.setLockedScan(in, l)
+	return !slices.ContainsFunc(exprs, expr.MayWrite.In) && pt.setLockedScan(in, l) // a call could change the row before its lock
 }
 
 // setLocked handles the rows of an UPDATE or DELETE.

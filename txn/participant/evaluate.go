@@ -202,7 +202,7 @@ func (e *evaluation) withNext(i int, err error) error {
 	}
 	for k := i + 1; k < len(e.b.Ops); k++ {
 		o := &e.b.Ops[k]
-		if o.Kind != kv.OpGet && o.Kind != kv.OpPut && o.Kind != kv.OpDelete || e.st.skipped[k] || len(ie.Intents) > manyIntents {
+		if o.Kind != kv.OpGet && o.Kind != kv.OpPut && o.Kind != kv.OpDelete || e.st.passed[k] != 0 || len(ie.Intents) > manyIntents {
 			break
 		}
 		next, err := mvcc.GetIntent(e.c, o.Key)
@@ -324,7 +324,7 @@ func (e *evaluation) op(i int) error {
 		if err := e.get(i, o); err != nil || o.Lock == kv.LockNone {
 			return err
 		}
-		return e.reportChanges(i, o)
+		return e.reportChanges(o)
 	case kv.OpScan:
 		return e.scan(i, o)
 	case kv.OpPut, kv.OpDelete:

@@ -19,12 +19,12 @@ import (
 
 // get evaluates an OpGet.
 func (e *evaluation) get(i int, o *kv.Op) error {
-	if e.st.skipped[i] {
+	o.PushedTS = 0
+	if end := e.st.passed[i]; end == hlc.Max {
 		o.Found, o.Value, o.TS, o.Withheld = false, nil, hlc.Max, 0
 		return nil
-	}
-	if end := e.st.ends[i]; end != 0 {
-		o.Found, o.Value, o.TS, o.Withheld, o.Result = false, nil, end, 0, kv.Unlocked
+	} else if end != 0 {
+		o.Found, o.Value, o.TS, o.Withheld, o.Result, o.PushedTS = false, nil, end, 0, kv.Unlocked, end
 		e.p.locks.ReleaseSince(e.b.Txn, keys.Span{Start: o.Key}, o.Seq) // an earlier attempt may have got the lock
 		return nil
 	}
@@ -45,7 +45,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 				e.st.pushTS = e.outOfTheWay()
 			} else if e.b.Wait == kv.WaitSkipLocked {
 				e.p.suspectIntent(ie.Intents[0])
-				e.st.skipped[i] = true
+				e.st.passed[i] = hlc.Max
 				return e.get(i, o)
 			}
 		}
@@ -91,10 +91,9 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	return nil
 }
 
-// reportChanges tells the locking OpGet with the index i what has happened to its row since RefreshFrom. get has evaluated it.
-func (e *evaluation) reportChanges(i int, o *kv.Op) error {
+// reportChanges tells a locking OpGet what has happened to its row since RefreshFrom. get has evaluated it.
+func (e *evaluation) reportChanges(o *kv.Op) error {
 	since := o.RefreshFrom
-	o.PushedTS = e.st.ends[i]
 	if since == 0 || o.PushedTS != 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
 		return nil
 	}
@@ -136,7 +135,7 @@ func (p *Participant) endBeforeWait(req *replica.Request, o *kv.Op) (hlc.Timesta
 func (p *Participant) endedInQueue(req *replica.Request, key keys.Key) bool {
 	ops := req.Batch.Ops
 	i := slices.IndexFunc(ops, func(o kv.Op) bool { return o.Kind == kv.OpGet && o.RefreshFrom != 0 && bytes.Equal(o.Key, key) })
-	if i < 0 || stateOf(req).ends[i] != 0 {
+	if i < 0 || stateOf(req).passed[i] != 0 {
 		return false
 	}
 	c := mvcc.NewCursor(p.r.Engine(), p.r.Spills())

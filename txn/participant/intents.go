@@ -33,7 +33,7 @@ func (e *evaluation) storeWrite(i int, o *kv.Op) (err error) {
 	}
 	req := mvcc.IntentRequest{
 		Key: o.Key, Value: o.Value, Deleted: o.Kind == kv.OpDelete, Seq: o.Seq, Txn: t, MinTS: e.aboveReads(o.Key, t.WriteTS),
-		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent, Lineage: o.Lineage, UnderLockUpdate: o.UnderLockUpdate,
+		Bare: lock.Bare && !o.IfAbsent, Newest: newestUnder(lock), IfAbsent: o.IfAbsent, Lineage: o.Lineage,
 	}
 	if !req.Bare {
 		req.Newest, req.Blind = e.blind(o)

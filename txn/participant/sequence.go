@@ -52,10 +52,9 @@ type request struct {
 	locks []locktable.Status
 	// newest[i] is the newest version of operation i's key.
 	newest []mvcc.Newest
-	// skipped[i] is true if operation i was skipped (SKIP LOCKED).
-	skipped []bool
-	// ends[i] is the timestamp at which the row of operation i has ended, if the operation therefore takes no lock (endBeforeWait).
-	ends []hlc.Timestamp
+	// passed[i] is not zero if the locking read i leaves its key alone. It is hlc.Max if the read skips a locked row (SKIP LOCKED).
+	// Otherwise it is the timestamp at which the row has ended (endBeforeWait).
+	passed []hlc.Timestamp
 	// bases[i] is the position in Rows at which the results of operation i begin. It is needed if the evaluation starts again.
 	bases   []base
 	started bool
@@ -110,14 +109,14 @@ func (st *request) begin(b *kv.Batch) {
 	}
 	st.started = true
 	st.bases = st.bases[:0]
-	st.skipped, st.ends = st.skipped[:0], st.ends[:0]
+	st.passed = st.passed[:0]
 	for i := range b.Ops {
 		var at base
 		if r := b.Ops[i].Rows; r != nil {
 			at = base{len(r.Buf), r.Count}
 		}
 		st.bases = append(st.bases, at)
-		st.skipped, st.ends = append(st.skipped, false), append(st.ends, 0)
+		st.passed = append(st.passed, 0)
 	}
 }
 
@@ -178,10 +177,11 @@ func (p *Participant) Skip(req *replica.Request, i int) bool {
 	b, st := req.Batch, stateOf(req)
 	st.begin(b)
 	if o := &b.Ops[i]; o.Kind == kv.OpGet && o.Lock != kv.LockNone && !o.IfAbsent && b.Txn != nil {
-		began, blocked := p.locks.ConflictingHolder(o.Key, b.Txn.ID, o.Lock)
-		st.skipped[i] = st.skipped[i] || blocked && !p.isOld(began)
+		if began, blocked := p.locks.ConflictingHolder(o.Key, b.Txn.ID, o.Lock); blocked && !p.isOld(began) {
+			st.passed[i] = hlc.Max
+		}
 	}
-	return st.skipped[i]
+	return st.passed[i] == hlc.Max
 }
 
 // Sequence implements replica.Sequencer.
@@ -215,12 +215,12 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	for i := range b.Ops {
 		ok, err := true, error(nil)
 		switch o := &b.Ops[i]; {
-		case o.Kind == kv.OpGet && o.Lock != kv.LockNone && b.Txn != nil && !st.skipped[i]:
+		case o.Kind == kv.OpGet && o.Lock != kv.LockNone && b.Txn != nil && st.passed[i] == 0:
 			if until == 0 && !o.IfAbsent {
 				until = p.guarantee(b.Txn.ID, req.Lease.Until)
 			}
 			if ok, err = p.sequenceLock(req, c, i, until); p.suspectHolder(err) && b.Wait == kv.WaitSkipLocked {
-				ok, st.skipped[i] = true, true
+				ok, st.passed[i] = true, hlc.Max
 			}
 		case o.Kind.RowUse() == kv.WritesRow:
 			ok, err = p.sequenceWrite(req, c, i)
@@ -238,7 +238,7 @@ func (p *Participant) sequenceLock(req *replica.Request, c *mvcc.Cursor, i int, 
 	if err := p.checkAlive(b.Txn); err != nil {
 		return false, err
 	}
-	if st.ends[i], err = p.endBeforeWait(req, o); st.ends[i] != 0 || err != nil {
+	if st.passed[i], err = p.endBeforeWait(req, o); st.passed[i] != 0 || err != nil {
 		return err == nil, err
 	}
 	if ok, err = p.passSpilledLock(req, c, o, o.Key, b.Wait); !ok || o.IfAbsent { // lockIfAbsent must read the key first

@@ -70,7 +70,7 @@ func (r *State) ChooseDefinitions(suspended bool) {
 		r.visible.definitions = r.innermost.definitions
 	case r.Virtual.Catalog == nil:
 	case suspended && (p.ReadsDefinitions || p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession)), p.ReadsDefinitions && p.Traits.Any(expr.MayWrite):
-		r.visible.definitions = catalog.Frozen(r.Virtual.Catalog)
+		r.visible.definitions = r.Virtual.Catalog.Frozen()
 	}
 }
 

@@ -42,7 +42,6 @@ type Writer interface {
 	VerifyClaims(ctx context.Context) error
 	VerifyKeys(ctx context.Context) error
 	Writes() int
-	LastWrite(ctx context.Context, key []byte, since uint32) (uint32, error)
 	FindRow(ctx context.Context, key keys.Key, since txn.Mark, lock txn.Locking) (keys.Key, error)
 	OwnWrites(ctx context.Context, key []byte, since uint32) (kv.OwnWrites, error)
 	XID() uint32

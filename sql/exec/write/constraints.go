@@ -129,8 +129,8 @@ func (r *State) WrittenByFunction(key []byte, since uint32) (bool, error) {
 	if r.ForeignWrites() == 0 {
 		return false, nil
 	}
-	seq, err := r.Txn.LastWrite(r.Ctx, key, since)
-	return seq != 0, err
+	own, err := r.Txn.OwnWrites(r.Ctx, key, since)
+	return own.Changed > since, err
 }
 
 // checkOld returns an error if a publication forbids a change, or if a function or trigger has changed the old row since it was read.
@@ -149,7 +149,7 @@ func (p *pipeline) checkOld(c *change) error {
 		changed, err = c.differsFrom(value)
 	}
 	if !changed && err == nil {
-		changed, err = p.r.WrittenByFunction(c.key, p.since)
+		changed, err = p.r.WrittenByFunction(c.key, p.began.seq)
 	}
 	switch {
 	case err != nil || !changed:
@@ -176,7 +176,7 @@ func (p *pipeline) checkNotGone(key []byte) error {
 		return err
 	}
 	return r.AtSnapshot().AtNewest().GetMany(r.Ctx, [][]byte{key}, txn.Locking{}, func(_ int, _ []byte, ts hlc.Timestamp) error {
-		if ts > p.beganAt {
+		if ts > p.began.ts {
 			return errRowGone
 		}
 		return nil

@@ -476,7 +476,7 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 		defer func() { *active = (*active)[:len(*active)-1] }()
 	}
 	top, topKey := declared(child.Related, child.Table, fk)
-	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), since: q.r.Txn.Meta().Seq, readAt: q.r.ForeignWrites()}
+	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), began: beginning{seq: q.r.Txn.Meta().Seq}, readAt: q.r.ForeignWrites()}
 	if len(top.Triggers) > 0 {
 		if p.ended, err = a.target(q.r.writer(child.Related[top.ID]), topKey).aroundStatement(event); err != nil {
 			return err

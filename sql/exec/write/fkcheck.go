@@ -101,7 +101,11 @@ func (q *constraintQueue) rewrittenAt(c *fkCheck) (uint32, error) {
 	if c.rowKeys == nil {
 		return 0, nil
 	}
-	return q.r.Txn.LastWrite(q.r.Ctx, c.rowKeys[0], c.seq)
+	own, err := q.r.Txn.OwnWrites(q.r.Ctx, c.rowKeys[0], c.seq)
+	if own.Changed <= c.seq {
+		return 0, err
+	}
+	return own.Changed, err
 }
 
 // missing returns the error for a reference without a row, unless the check is void or will be repeated.

@@ -29,16 +29,16 @@ type earlierWrites struct {
 // noteDeparture precedes the removal of a row's old key. moves says that the row may get another one.
 func (p *pipeline) noteDeparture(c *change, moves bool) error {
 	t, table := p.r.Txn, c.from.w.t
-	if p.earlier.table != table.ID {
+	if p.began.writes.table != table.ID {
 		markers := keys.Moved(keys.TablePrefix(nil, uint32(table.ID)))
-		p.earlier = earlierWrites{
+		p.began.writes = earlierWrites{
 			table: table.ID,
 			rows:  t.MayHaveWritten(table.IndexSpan(&table.Primary), 0),
 			moves: t.MayHaveWritten(keys.Span{Start: markers, End: keys.PrefixEnd(markers)}, 0),
 		}
 	}
-	c.mayHaveMoved = p.earlier.moves && t.MayHaveWritten(keys.Span{Start: c.key, End: keys.Next(c.key)}, 0)
-	if !moves || !p.earlier.rows {
+	c.mayHaveMoved = p.began.writes.moves && t.MayHaveWritten(keys.Span{Start: c.key, End: keys.Next(c.key)}, 0)
+	if !moves || !p.began.writes.rows {
 		return nil
 	}
 	own, err := t.OwnWrites(p.r.Ctx, c.key, 0)

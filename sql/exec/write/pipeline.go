@@ -32,11 +32,7 @@ type pipeline struct {
 	postponed *postponed
 	returning returning
 
-	// since is the number of the transaction's last write before the statement or action began.
-	since uint32
-	// beganAt is the timestamp of the statement's snapshot. The action of a foreign key does not set it.
-	beganAt hlc.Timestamp
-	earlier earlierWrites
+	began beginning
 	// readAt is the result of State.ForeignWrites when the old rows were read, or 0.
 	readAt int
 	// ended has the AFTER STATEMENT triggers.
@@ -52,17 +48,27 @@ type pipeline struct {
 	keys []uniqueKey
 }
 
+// beginning describes the transaction before a statement or an action of a foreign key.
+type beginning struct {
+	// seq is the number of its last write.
+	seq uint32
+	// ts is the timestamp of the statement's snapshot. An action does not set it.
+	ts hlc.Timestamp
+	// writes is filled in when it is first needed.
+	writes earlierWrites
+}
+
 // queueRows is the number of changes whose keys are checked in one round.
 const queueRows = 256
 
 // begin starts the statement for each of its events.
 func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
-	p.queue, p.earlier = p.queue[:0], earlierWrites{} // a point statement reuses its pipeline, also after a panic
-	p.beganAt = p.r.Txn.ReadTimestamp()
+	p.queue, p.began.writes = p.queue[:0], earlierWrites{} // a point statement reuses its pipeline, also after a panic
+	p.began.ts = p.r.Txn.ReadTimestamp()
 	if p.r.first == nil {
-		p.r.first, p.since = p, p.r.Txn.Meta().Seq
+		p.r.first, p.began.seq = p, p.r.Txn.Meta().Seq
 	} else {
-		p.since = p.r.first.since
+		p.began.seq = p.r.first.began.seq
 	}
 	p.ended, err = p.root.aroundStatement(events...)
 	return err
@@ -164,7 +170,7 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 			return false, err
 		}
 	}
-	written, err := p.r.WrittenByFunction(c.key, p.since)
+	written, err := p.r.WrittenByFunction(c.key, p.began.seq)
 	if written { // the error of the delete comes before those of the insert
 		err = p.checkOld(c)
 	}

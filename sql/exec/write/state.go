@@ -93,9 +93,9 @@ type State struct {
 	// rows holds the transition tables of the statement.
 	rows    map[tableEvent]*ChangedRows
 	writers map[writerKey]*writer
-	// writesBefore is the number of writes of the transaction before the statement. ownWrites is the number of writes by the
+	// writeCounts has the number of writes of the transaction before the statement, and the number of writes by the
 	// statement itself, without those of the functions and triggers that it calls.
-	writesBefore, ownWrites int
+	writeCounts struct{ before, own int }
 	// deferred is the number of events that the transaction had deferred before the statement. It is set only if the context is
 	// restricted.
 	deferred int
@@ -127,14 +127,14 @@ func (r *State) Start(shared *run.State, o *Options) {
 	if r.Restricted {
 		r.deferred = o.Deferred.events()
 	}
-	r.writesBefore = r.Txn.Writes()
+	r.writeCounts.before = r.Txn.Writes()
 }
 
 // wrote returns the number of writes of the transaction since the statement began.
-func (r *State) wrote() int { return r.Txn.Writes() - r.writesBefore }
+func (r *State) wrote() int { return r.Txn.Writes() - r.writeCounts.before }
 
 // ForeignWrites returns the number of writes by the functions and triggers that the statement has called.
-func (r *State) ForeignWrites() int { return r.wrote() - r.ownWrites }
+func (r *State) ForeignWrites() int { return r.wrote() - r.writeCounts.own }
 
 // mapEntryBytes is the memory of a key in a set, without its bytes.
 const mapEntryBytes = 32

@@ -214,7 +214,7 @@ func (p *pipeline) checkOldForTriggers(t *catalog.Table, key []byte, event catal
 	if key == nil || !firesBeforeRows(t, event) {
 		return nil
 	}
-	written, err := p.r.WrittenByFunction(key, p.since)
+	written, err := p.r.WrittenByFunction(key, p.began.seq)
 	if written {
 		return errAlreadyModified("updated")
 	}

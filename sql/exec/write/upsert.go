@@ -366,7 +366,7 @@ func (o *upserter) conflict(to upsertTarget, hit *uniqueKey, value []byte, row t
 		}
 		value = longbytes.Clone(v)
 	}
-	if written, err := o.r.WrittenByFunction(rowKey, o.p.since); err != nil {
+	if written, err := o.r.WrittenByFunction(rowKey, o.p.began.seq); err != nil {
 		return err
 	} else if written || o.touched[string(rowKey)] || o.r.HasRow(rowKey) {
 		return sqlstate.New(sqlstate.CardinalityViolation, "ON CONFLICT DO UPDATE command cannot affect row a second time").

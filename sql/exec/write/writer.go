@@ -58,7 +58,7 @@ func (w *writer) send(write txn.Write) error {
 			return err
 		}
 	}
-	w.r.ownWrites++
+	w.r.writeCounts.own++
 	write.Bulk = write.Bulk || w.bulk
 	if w.r.prefetch.active() {
 		w.r.prefetch.wrote(write.Key)

@@ -13,7 +13,8 @@ import (
 // planLockRows plans the locking of the rows that a query returns. A scan that reads a single row by its key also locks this row.
 // all says that every row of the result will be read. In this case, a scan without conditions also locks the rows that it reads.
 func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys {
-	single := lockable(n.Input, n.Targets) && !selectsByCtid(n.Input, n.Targets[0].Rel)
+	// A query skips the rows that its functions have changed before their turn, so its scan must not lock and return them early.
+	single := lockable(n.Input, n.Targets) && !selectsByCtid(n.Input, n.Targets[0].Rel) && (all || !o.callsMayWrite)
 	if single {
 		ph := o.plan(n.Input, req)
 		if scans := scansOf(ph.node); scans != nil && !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) || !all && !s.SingleKey() }) {

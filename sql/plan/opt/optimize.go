@@ -314,7 +314,9 @@ type shared struct {
 	constantsFail bool
 	// hasParams says that the statement has parameters.
 	hasParams bool
-	params    asker
+	// callsMayWrite is plan.Logical.CallsMayWrite.
+	callsMayWrite bool
+	params        asker
 }
 
 // estimator estimates numbers of rows and distinct values from statistics. It builds no plan nodes.
@@ -366,7 +368,7 @@ func newOptimizer(cfg *Config, l *plan.Logical) *optimizer {
 		rules     normalizer
 	})
 	s := &all.shared
-	*s = shared{cfg: cfg, md: l.Meta, hasParams: len(l.Params) > 0, params: asker{eval: cfg.Eval, answers: cfg.Answers}}
+	*s = shared{cfg: cfg, md: l.Meta, hasParams: len(l.Params) > 0, callsMayWrite: l.CallsMayWrite, params: asker{eval: cfg.Eval, answers: cfg.Answers}}
 	all.est = estimator{shared: s, cteEstimates: make(map[*plan.CTE]float64)}
 	all.indexes = indexMatcher{shared: s, est: &all.est}
 	all.rules = normalizer{shared: s, est: &all.est, indexes: &all.indexes}

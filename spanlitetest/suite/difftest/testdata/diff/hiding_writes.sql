@@ -143,3 +143,32 @@ with i as (insert into lk_log select * from lk for update) update lk set n = n +
 with l as (select * from lk for update) update lk set n = l.n + 1 from l where l.id = lk.id;
 select * from lk_log order by 1, 2;
 select * from lk order by id;
+
+-- A locking query skips the rows that its functions have changed before their turn.
+create function lk_run(query text) returns int language plpgsql as $$ begin execute query; return 1; end $$;
+truncate lk;
+insert into lk (id, n) values (1, 0), (2, 0), (3, 0);
+begin;
+select id, lk_run('delete from lk where id = 2') from lk for update;
+rollback;
+begin;
+select id, lk_run('delete from lk where id = ' || id) from lk for update;
+rollback;
+begin;
+select id, lk_run('delete from lk where id = 1') from lk where id = 1 for update;
+rollback;
+begin;
+select id, lk_run('delete from lk where id = 2') from (select * from lk order by id for update) q;
+rollback;
+begin;
+select id, lk_run('update lk set n = n + 1 where id = 2') from lk for key share;
+rollback;
+begin;
+select id, lk_run('update lk set n = n + 1 where id = ' || id) from lk for key share;
+rollback;
+begin;
+select id, lk_run('update lk set n = n + 1 where id = 1') from lk where id = 1 for key share;
+rollback;
+begin;
+select id, lk_run('update lk set n = n + 1 where id = 2') from (select * from lk order by id for key share) q;
+rollback;
