@@ -30,10 +30,10 @@ const (
 	// Result. Result has OwnWrite for the transaction's own intent, even a deletion. TS is then that of the newest committed version.
 	//
 	// With Lock and IfAbsent, it locks the key only if it does not exist. Otherwise it waits for a transaction that has locked the
-	// key in order to write it, and Until is zero. A leaseholder may ignore IfAbsent.
+	// key in order to write it, and Result has Unlocked. A leaseholder may ignore IfAbsent.
 	//
 	// With Lock and RefreshFrom, PushedTS is the first timestamp above RefreshFrom at which the key was deleted or replaced, or zero.
-	// The read then wants no later row with this key, so it does not wait for the lock of one (Unlocked).
+	// If there is one, the read does not wait for the lock of a later row with this key, and may return without a lock (Unlocked).
 	//
 	// The OpGets with MaxBytes that a range receives in one batch share the sum of these limits. If a value does not fit, Value is
 	// nil and Withheld is its size. The lock, the read and the other results are as usual.

@@ -111,7 +111,7 @@ type Lineage struct {
 	// Amendment says that the write only adds metadata. Amended is then the sequence number of the last other write, or 0.
 	Amended   uint32
 	Amendment bool
-	// UnderLockUpdate says that the transaction had LockUpdate on the key. The version records this (Exclusive).
+	// UnderLockUpdate says that the transaction had LockUpdate on the key. A later read with LockKeyShare learns this as Exclusive.
 	UnderLockUpdate bool
 }
 

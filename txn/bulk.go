@@ -42,8 +42,8 @@ type backgroundSpill struct {
 // checkInserted returns the error for the earliest write in ops whose key exists, or nil if there is none. It first waits for any
 // transaction that is changing the key's row. If the key is then gone, it sends the refused write again.
 //
-// That transaction has often freed the other keys too, so one request should repeat all refused writes. But each key may also have its own
-// writer, and such a request after each wait would take quadratic time. So only the waits number 1, 2, 4, 8 and so on are followed by one.
+// That transaction has often freed the other keys too, so it pays to send all refused writes again. But if each key has its own writer,
+// doing so after each wait takes quadratic time. So all writes are sent only after the first, second, fourth, eighth wait, and so on.
 func (r *reading) checkInserted(ctx context.Context, ops []kv.Op) error {
 	t, refused := r.t, refusedWrites(ops)
 	for waits := uint(1); len(refused) > 0; waits++ {

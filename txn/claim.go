@@ -21,7 +21,7 @@ import (
 // claim has the sequence number of its write, so a rollback to a savepoint releases both or neither.
 //
 // An existing key is a duplicate only if it outlasts its present writer. The writer of a row locks only the row, and removes its index
-// entries when it commits. So the check of an existing entry also waits for the writer of the entry's row (awaitRowWriter).
+// entries when it commits. So the check of an existing entry also waits for the writer of the entry's row (awaitClaimedKey).
 //
 // A bulk claim needs neither a read nor a lock: the leaseholder checks the key when it writes the spilled version (bulk.go).
 

@@ -71,8 +71,8 @@ func (s *lockSet) appendTo(held []HeldLock, info *Info, spans []keys.Span) []Hel
 	return held
 }
 
-// spans returns copies of the spans in which the transaction has in-memory locks. If there are many locks, it returns one
-// span for each table, because a leaseholder checks all locks for each span.
+// spans returns copies of the spans in which the transaction has in-memory locks. If there are many locks, it returns at most
+// one span for each index, because a leaseholder checks all locks for each span.
 func (s *lockSet) spans() []keys.Span {
 	many := len(s.keys) > unlockSpansMax
 	var spans []keys.Span
@@ -125,7 +125,7 @@ func (s *lockSet) relyOn(writes []kv.Op, spill bool) {
 	}
 }
 
-// markExclusive sets UnderLockUpdate of the writes that have followed such a lock on their keys.
+// markExclusive sets Lineage.UnderLockUpdate of each write whose key the transaction had locked with LockUpdate before the write.
 func (s *lockSet) markExclusive(writes []kv.Op) {
 	f := writeFinder{writes: writes}
 	for i := range s.keys {

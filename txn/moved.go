@@ -31,8 +31,8 @@ import (
 // ended, the read looks for a marker with this timestamp, and then locks the new key in the same way.
 //
 // Several rows can pass through one key in one transaction, and a deletion usually has no marker. For example, after "delete row 1, insert
-// row 1, move it to 7", key 1 has a marker that does not belong to the row which a reader has seen. So a marker says when its row has got
-// the old key. And once a transaction has moved rows of a table, it also marks their deletions.
+// row 1, move it to 7", key 1 has a marker that does not belong to the row which a reader has seen. So a marker also says when its row
+// took the old key (move.began). A transaction that deletes a row which it may have moved writes a marker too, to end the chain of moves.
 //
 // The other levels fail at any newer version, so their locks follow no row. WHERE CURRENT OF uses the transaction's own markers at all
 // levels (FindRow).
@@ -53,14 +53,14 @@ type move struct {
 	to keys.Key
 }
 
-// ends reports whether a row is gone that has had the old key since the sequence number seq. m is the first move away from this key
-// after seq. Either m is the deletion of that row, or it belongs to a later row.
+// ends reports whether the row that had the old key at the sequence number seq was deleted. m must be the first marker of this key
+// after seq. The row was deleted if m is a deletion marker, or if m belongs to a row that took the key after seq.
 func (m move) ends(seq uint32) bool { return m.arrived == 0 || m.began > seq }
 
 // Departure describes how a row has given up its key.
 type Departure struct {
 	From keys.Key
-	// Began is kv.OwnWrites.Replaced of the key before its deletion, and Left is kv.TxnMeta.Seq after it.
+	// Began and Left are as in move: kv.OwnWrites.Replaced of From before its deletion, and kv.TxnMeta.Seq after the deletion.
 	Began, Left uint32
 }
 
@@ -192,8 +192,8 @@ func (t *Txn) ownMoves(ctx context.Context, key keys.Key, since uint32) (moves [
 	return moves, err
 }
 
-// FindRow returns the present key of a row that had the given key at a mark. It returns nil if this transaction has replaced the row
-// since then, or has moved it to another partition.
+// FindRow returns the present key of a row that had the given key at a mark. It returns nil if this transaction has since replaced the row,
+// or has moved it to another partition. After a deletion, the result is nil or a key without a value.
 //
 // With a lock, FindRow also follows the changes of other transactions since lock.Since. It fails with kv.RetryRowMoved if the row has got
 // a key that the active snapshot lacks.

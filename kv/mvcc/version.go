@@ -18,7 +18,7 @@ const (
 	flagValue     = 0 // inserted it, or updated it under a lock that lets others keep FOR KEY SHARE
 	flagTombstone = 1 // deleted it
 	flagReplaces  = 2 // deleted it, and inserted another row with the same key
-	// flagExclusive is like flagValue, but the transaction had the lock FOR UPDATE. So it may have changed a unique key.
+	// flagExclusive is like flagValue, but the transaction had the lock FOR UPDATE. So it may have changed a referenced key.
 	flagExclusive = storage.ExclusiveHead
 )
 

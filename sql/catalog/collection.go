@@ -22,7 +22,7 @@ type Collection struct {
 	// Path is the search path for the Resolve and Lookup methods. The session sets it.
 	Path SearchPath
 
-	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction, or nil.
+	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction or of a result of Frozen. Otherwise it is nil.
 	historical *Snapshot
 	// partial means that historical lacks the objects of other databases (see AllDatabases).
 	partial bool

@@ -257,14 +257,14 @@ func (l *lockRowsOp) changedByTransaction(key []byte) (bool, error) {
 	return l.r.writes.WrittenByFunction(key, l.lastWrite)
 }
 
-// keepsVersion reports whether the rows of a target are locked with shareKeys.
+// keepsVersion reports whether the lock of a target can leave the query with the version of its snapshot (shareKeys).
 func (l *lockRowsOp) keepsVersion(t *plan.PLockTarget) bool {
 	return t.Strength == kv.LockKeyShare && l.r.Txn.Isolation() != kv.Serializable
 }
 
 // shareKeys locks rows FOR KEY SHARE. As in PostgreSQL, an update that could have run beside this lock does not count as a change: the query
 // returns the version of its snapshot, and REPEATABLE READ does not fail. shareKeys returns the ascending positions in ks of the other rows.
-// They are gone, or a transaction has updated them under the lock FOR UPDATE, as each change of a key does.
+// These are gone, or a transaction has updated them under the lock FOR UPDATE. Each change of a referenced key takes that lock.
 func (l *lockRowsOp) shareKeys(ks [][]byte, lock txn.Locking) (changed []int, err error) {
 	reads := make([]txn.Read, len(ks))
 	for i, key := range ks {
@@ -343,7 +343,7 @@ func (l *lockRowsOp) source(s *plan.PLockSource, i int) (*types.Batch, error) {
 	// The row is already locked, so this reads its newest version.
 	var b *types.Batch
 	lock := txn.Locking{Strength: t.Strength, NoWrite: t.NoWrite, Early: l.n.ForChange && l.r.writes.ReadEarly()}
-	if l.keepsVersion(t) && l.moved[string(l.b.Cols[t.KeyOrd].Bytes[i])] == nil { // the row of another table may be the changed one
+	if l.keepsVersion(t) && l.moved[string(l.b.Cols[t.KeyOrd].Bytes[i])] == nil { // in a join, this row may be unchanged
 		lock.Since = l.snapshot
 		if changed, err := l.shareKeys([][]byte{key}, lock); err != nil {
 			return nil, err

@@ -6,14 +6,14 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 )
 
-// In PostgreSQL, FOR UPDATE skips a row that its own statement has already changed. A WITH query that writes runs there when its rows are
-// first read, so the order of the readers decides:
+// In PostgreSQL, FOR UPDATE skips a row that its own statement has already changed. PostgreSQL runs a WITH query that writes when its rows
+// are first read, so the order of the readers decides:
 //
 //	WITH l AS (SELECT ... FOR UPDATE), w AS (UPDATE ... RETURNING *)
 //	TABLE w UNION ALL TABLE l    l skips the rows of w
 //	TABLE l UNION ALL TABLE w    l returns their old versions
 //
-// The executor runs such queries before the main query. So it must ask the plan which changes PostgreSQL would have made at a lock.
+// Our executor runs w before the main query in both cases. So it asks the plan whether PostgreSQL would have run w before the lock.
 
 // WritesBeforeLock reports whether PostgreSQL runs a part of the statement before a locking clause. writer is p.Root or the plan of a WITH
 // query. lock is that of a scan, or of the first target of a PLockRows.

@@ -135,8 +135,8 @@ type PUpdate struct {
 	Set []Computed
 	// Joined says that Input may return a row more than once. The statement then only uses the first one.
 	Joined bool
-	// KeyChanged says that the statement sets a column of a unique index. Input locks rows FOR NO KEY UPDATE. A row whose keys
-	// really change is then also locked FOR UPDATE, which conflicts with foreign key checks.
+	// KeyChanged says that the statement sets a column of a unique index. Input locks rows FOR NO KEY UPDATE. A row in which a
+	// referenceable key really changes is then also locked FOR UPDATE, which conflicts with foreign key checks.
 	KeyChanged bool
 	// InPlace says that a row may be written before the next one is read, because the statement cannot read its own writes.
 	InPlace bool

@@ -91,7 +91,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 	return nil
 }
 
-// reportChanges tells a locking OpGet what has happened to its row since RefreshFrom. get has evaluated it.
+// reportChanges tells a locking OpGet what has happened to its row since RefreshFrom (PushedTS and kv.Exclusive). It runs after get.
 func (e *evaluation) reportChanges(o *kv.Op) error {
 	since := o.RefreshFrom
 	if since == 0 || o.PushedTS != 0 || o.TS <= since || o.TS == hlc.Max || o.Result&kv.OwnWrite != 0 {
@@ -116,8 +116,8 @@ func (p *Participant) mayHaveEnded(req *replica.Request, o *kv.Op, mayHaveIntent
 	return mayHaveIntent || max(p.r.Engine().EndBound(o.Key), req.Cache.Floor(), req.Spills.LastCommit()) > o.RefreshFrom
 }
 
-// endBeforeWait returns the timestamp at which the row of a locking OpGet has ended, if the request might otherwise wait for the key.
-// The holder has then locked a later row with the same key, which the request does not want. In all other cases, the result is zero.
+// endBeforeWait keeps a locking OpGet whose row has ended from waiting for the lock of a later row with the same key. It returns the
+// timestamp of that end. It returns zero if the row has not ended, or if the request cannot have to wait: reportChanges then finds the end.
 func (p *Participant) endBeforeWait(req *replica.Request, o *kv.Op) (hlc.Timestamp, error) {
 	if o.RefreshFrom == 0 || !p.mayHaveEnded(req, o, !req.NoIntents) {
 		return 0, nil

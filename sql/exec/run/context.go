@@ -91,7 +91,7 @@ type Env struct {
 		SequenceRow(ctx context.Context, seq *catalog.Sequence) (types.Row, error)
 	}
 
-	// innermost belongs to the innermost execution or call.
+	// innermost has the write mark and the catalog of the innermost execution or call.
 	innermost Visible
 	// nested is the snapshot of new executions in the same transaction, unless this has taken a later one (NestAtNewest).
 	nested txn.View

@@ -21,7 +21,7 @@ import (
 //
 // A mark makes the transaction keep the writes that later ones replace. So an execution takes one only if a later write is possible.
 //
-// The catalog has neither timestamps nor marks. So an execution keeps a copy of it, if definitions can change before it reads them.
+// The catalog shows only its present state. So an execution keeps a copy of it, if definitions can change before it reads them.
 
 // Visible is the part of a snapshot that a query passes on to its stable functions.
 type Visible struct {
@@ -94,6 +94,7 @@ func (r *State) ChangedSinceMark(key []byte) (bool, error) {
 }
 
 // DeletedSinceMark reports whether the transaction has deleted a row that the execution reads. A move to another key does not count.
+// It may lock the row FOR KEY SHARE.
 func (r *State) DeletedSinceMark(key []byte) (bool, error) {
 	if changed, err := r.ChangedSinceMark(key); !changed || err != nil {
 		return false, err

@@ -14,9 +14,9 @@ import (
 // PostgreSQL implements foreign keys and deferrable constraints by triggers, and fires the triggers of a row in the order of their names.
 // So a trigger "Audit" sees the rows that ON DELETE CASCADE is about to delete, and a trigger "audit" does not.
 //
-// Each change gets the next turns of the session, and its actions, checks and triggers carry their turn in their queues. Within a turn, the
-// triggers come last. A reference is also checked before its turn, because its lock keeps a success valid. So the checks share a round trip,
-// and then the actions share theirs.
+// A turn is a position in this order. Each change gets the next turnsPerChange turns of the session. Its actions, checks and triggers carry
+// their turns in their queues. Within a turn, the triggers come last. A reference is also checked before its turn, because its lock keeps
+// a success valid. So the checks share a round trip, and then the actions share theirs.
 
 // lastTurn comes after all changes.
 const lastTurn = math.MaxInt
@@ -31,7 +31,7 @@ const (
 // turnsPerChange counts a turn for each of these names, and one for the triggers before them.
 const turnsPerChange = 4
 
-// turnOf returns the turn of a trigger within the current change.
+// turnOf returns the turn of the trigger with a name, for the current change. r.turn is the last turn of this change.
 func (r *State) turnOf(trigger string) int {
 	switch {
 	case trigger < primaryKeyTrigger:

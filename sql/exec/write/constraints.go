@@ -190,8 +190,7 @@ func errAlreadyModified(change string) error {
 		WithHint("Consider using an AFTER trigger instead of a BEFORE trigger to propagate changes to other rows.")
 }
 
-// changesKeys reports whether two versions of a row differ in a column of a unique index. A foreign key may then refer to the old
-// version.
+// changesKeys reports whether two versions of a row differ in a key that a foreign key may reference (catalog.Table.InKey).
 func changesKeys(t *catalog.Table, old, row types.Row) bool {
 	for ord := range t.Columns {
 		if !types.Identical(old[ord], row[ord]) && t.InKey(t.Columns[ord].Num) {

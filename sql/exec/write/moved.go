@@ -19,14 +19,14 @@ func (w *writer) changesPrimaryKey(old, row types.Row) bool {
 	})
 }
 
-// earlierWrites says what the transaction may have done to a table before a pipeline has first removed one of its keys. A pipeline changes
-// each row once, so only those writes can have given a row its present key.
+// earlierWrites says whether the transaction may have written rows of a table, and whether it may have moved any. A pipeline asks before
+// it first removes a key of the table. It changes each row only once, so its own later writes cannot have given a row its old key.
 type earlierWrites struct {
 	table       catalog.ID
 	rows, moves bool
 }
 
-// noteDeparture precedes the removal of a row's old key. moves says that the row may get another one.
+// noteDeparture finds out what markDeparture needs, before the old key of a row is removed. moves says that the row may get a new key.
 func (p *pipeline) noteDeparture(c *change, moves bool) error {
 	t, table := p.r.Txn, c.from.w.t
 	if p.began.writes.table != table.ID {
