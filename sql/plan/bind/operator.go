@@ -116,7 +116,7 @@ func (b *binder) implied(in *ast.Implied) *expr.Registry {
 
 // impliedOperator returns the user-defined operator that a node applies to two operands, or nil if the operator is not user-defined.
 func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *types.T) (o *expr.Operator, err error) {
-	if in.Stored && len(in.Operators) == 0 || b.hasBuiltin(name, left, right) {
+	if in.Stored && len(in.Operators) == 0 {
 		return nil, nil
 	}
 	op, l := &ast.Operator{Name: name}, &expr.Const{T: left}
@@ -126,6 +126,12 @@ func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *type
 			if err := b.addStored(&found, &ast.Operator{Name: name, OID: id}, left, right); err != nil {
 				return nil, err
 			}
+		}
+		// A stored operator for the types of a built-in one has hidden that operator.
+		if hides := func(u *catalog.Operator) bool {
+			return b.pc.Registry.HasOperator(name, b.cat.TypeByOID(types.OID(u.Left)), b.cat.TypeByOID(types.OID(u.Right)))
+		}; slices.ContainsFunc(found.users, hides) {
+			op.Schema = b.cat.ByID(found.users[0].Schema).Head().Name
 		}
 		o, err = b.chooseOperator(op, found, l, right)
 	} else {
@@ -156,7 +162,7 @@ func (b *binder) mayApply(o *expr.Operator) error {
 // Captures reports whether the name of a built-in operator, without a schema, finds a user-defined operator or one of an
 // extension instead. left is nil for a prefix operator.
 func Captures(ctx context.Context, pc *Context, name string, left, right *types.T) bool {
-	if left != nil && left.OID == types.OIDUnknown || right == nil || pc.Registry.HasOperator(name, left, right) {
+	if left != nil && left.OID == types.OIDUnknown || right == nil {
 		return false
 	}
 	var l expr.Expr
@@ -174,8 +180,7 @@ func (b *binder) userOperator(op *ast.Operator, l expr.Expr, r *types.T) (o *exp
 	switch left := typeOfOperand(l); {
 	case op.OID != 0:
 		err = b.addStored(&found, op, left, r)
-	case searchesBuiltins(op) && b.hasBuiltin(op.Name, left, r):
-		return nil, nil
+	case searchesBuiltins(op) && hasBuiltin(b.pc.Registry, op.Name, left, r):
 	case op.Stored:
 		found.extensions, err = b.extensionOperators(op, left, r)
 	default:
@@ -184,7 +189,40 @@ func (b *binder) userOperator(op *ast.Operator, l expr.Expr, r *types.T) (o *exp
 	if err != nil {
 		return nil, err
 	}
-	return b.chooseOperator(op, found, l, r)
+	if o, err = b.chooseOperator(op, found, l, r); o != nil || err != nil || op.Schema != "" || op.OID != 0 || op.Stored {
+		return o, err
+	}
+	return b.hidingOperator(op, l, r)
+}
+
+// hidingOperator returns the user-defined operator that replaces the built-in one for these operands, or nil. It has the same operand
+// types, and the search path lists its schema before pg_catalog.
+func (b *binder) hidingOperator(op *ast.Operator, l expr.Expr, r *types.T) (*expr.Operator, error) {
+	path, err := b.cat.SearchSchemas(b.ctx, false)
+	early := catalog.SchemasBeforeCatalog(path)
+	if len(early) == 0 || err != nil {
+		return nil, err
+	}
+	left := typeOfOperand(l)
+	if left != nil {
+		left = left.Basic()
+	}
+	builtin, missing := b.pc.Registry.FindOperator(op.Name, left, r.Basic())
+	if missing != nil {
+		return nil, nil
+	}
+	users, err := b.cat.Operators(b.ctx, "", op.Name)
+	i := slices.IndexFunc(users, func(u *catalog.Operator) bool {
+		return builtin.Takes(types.OID(u.Left), types.OID(u.Right)) && slices.Contains(early, types.OID(u.Schema))
+	})
+	if i < 0 || err != nil {
+		return nil, err
+	}
+	o, err := b.operatorOf(users[i])
+	if o != nil {
+		b.useOperator(op, o, operatorCandidates{})
+	}
+	return o, err
 }
 
 // searchesBuiltins reports whether op may refer to a built-in operator.
@@ -271,7 +309,7 @@ func (b *binder) chooseOperator(op *ast.Operator, found operatorCandidates, l ex
 
 // hasBuiltin reports whether there is a built-in operator for the operand types. A literal is assumed to have the type of the other
 // operand.
-func (b *binder) hasBuiltin(name string, left, right *types.T) bool {
+func hasBuiltin(builtins *expr.Registry, name string, left, right *types.T) bool {
 	switch {
 	case left == nil:
 	case left.OID == types.OIDUnknown:
@@ -279,7 +317,7 @@ func (b *binder) hasBuiltin(name string, left, right *types.T) bool {
 	case right.OID == types.OIDUnknown:
 		right = left
 	}
-	return b.pc.Registry.HasOperator(name, left, right)
+	return builtins.HasOperator(name, left, right)
 }
 
 // operatorOf returns the registry's description of a user-defined operator, or nil if its function is not defined yet.

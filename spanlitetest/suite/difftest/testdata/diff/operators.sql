@@ -173,3 +173,25 @@ select oprname, oprcom::regoperator::text, oprnegate::regoperator::text, oprcanh
 alter operator <=< (int8, int8) set (commutator = <=<);
 alter operator <=< (int8, int8) set (hashes = false);
 alter operator >=> (int8, int8) set (negator = >=>);
+
+-- An operator hides the built-in one with the same operands if its schema comes before pg_catalog.
+create schema early;
+create function early.same_letters(text, text) returns boolean immutable language plpgsql as $$ begin return lower($1) operator(pg_catalog.=) lower($2); end $$;
+create operator early.= (function = early.same_letters, leftarg = text, rightarg = text);
+create table early.word (w text primary key, v varchar);
+insert into early.word values ('a', 'a'), ('A', 'A'), ('b', 'b');
+create view early.plain as select count(*) from early.word where w = 'a';
+set search_path = early, pg_catalog;
+select count(*) from word where w = 'a';
+select count(*) from word where v = 'a';
+select count(*) from word where w in ('a', 'c');
+select count(*) from word where w operator(pg_catalog.=) 'a';
+select count(*) from word where w is not distinct from 'a';
+select count(*) from word x join word y using (w);
+create view hiding as select count(*) as named, count(*) filter (where nullif(w, 'a') is null) as implied from word where w = 'a';
+select pg_get_viewdef('plain');
+table plain;
+set search_path = public, pg_catalog, early;
+select count(*) from word where w = 'a';
+table hiding;
+reset search_path;
