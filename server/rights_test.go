@@ -241,6 +241,15 @@ func TestRootCannotBeLockedOut(t *testing.T) {
 	require.Equal(t, "[root]", connectTo(t, ctx, n).line("select current_user"))
 }
 
+func TestLastDatabaseStaysOpen(t *testing.T) {
+	ctx, n := t.Context(), startNode(t, inMemory())
+	first, second := connectTo(t, ctx, n), connectToDatabase(t, ctx, n, "postgres")
+	first.must(ctx, "alter database postgres allow_connections false")
+	require.Equal(t, "55000", code(second.exec(ctx, "alter database defaultdb allow_connections false")))
+	second.must(ctx, "alter database postgres allow_connections true")
+	second.must(ctx, "alter database defaultdb allow_connections false")
+}
+
 func TestRoleSettingsOfDroppedDatabase(t *testing.T) {
 	ctx := t.Context()
 	c := connectTo(t, ctx, startNode(t, inMemory()))

@@ -79,6 +79,8 @@ const (
 	DropUnmatchedRows Mutation = "drop-unmatched-rows"
 	// SkipMoveTriggers moves a row to another partition without its BEFORE DELETE triggers.
 	SkipMoveTriggers Mutation = "skip-move-triggers"
+	// SkipPartitionIndexes gives a partition the indexes of its parent without the entries for its rows.
+	SkipPartitionIndexes Mutation = "skip-partition-indexes"
 	// IgnoreRangeDeletions restores rows although a later layer of the backup deletes their span.
 	IgnoreRangeDeletions Mutation = "ignore-range-deletions"
 	// SkipLastChanges promotes a standby without the changes between its last round and the fence.

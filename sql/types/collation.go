@@ -18,7 +18,7 @@ func (t *T) CollationOf() OID {
 		return t.Elem.CollationOf()
 	case t.OID == OIDName:
 		return CollationC
-	case t.Category == CatString && t.OID != OIDUnknown:
+	case t.Category == CatString && t.OID != OIDUnknown, t.OID == OIDPgNodeTree:
 		return CollationDefault
 	}
 	return 0

@@ -42,7 +42,7 @@ func (s *Scheme) hashValue(key int, d types.Datum) uint64 {
 	}
 	t := s.Types[key]
 	if t.Basic().IsEnum() {
-		t = types.Int4 // the order of a label, which is the same in a restored database, unlike its OID
+		t = types.Int8 // the order of a label, which is the same in a restored database, unlike its OID
 	}
 	return types.StableHash(t, d, hashSeed)
 }

@@ -315,6 +315,10 @@ func (w *dependWriter) triggersAndRules(t *catalog.Table) {
 		if g.Function >= catalog.FirstUserID { // every database has the built-in functions
 			w.usesID(classPgTrigger, g.OID, g.Function)
 		}
+		if g.Parent != 0 {
+			w.emit(classPgTrigger, g.OID, classPgTrigger, g.Parent, 0, dependParent)
+			w.emit(classPgTrigger, g.OID, classPgClass, t.ID, 0, dependPartition)
+		}
 		w.exprOver(t, classPgTrigger, g.OID, g.When)
 	}
 	for i := range t.Rules {

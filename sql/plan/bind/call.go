@@ -665,9 +665,16 @@ func (b *binder) window(w *ast.Window) (*windowSpec, error) {
 			if err != nil {
 				return err
 			}
-			spec.partition = append(spec.partition, expr.ToKnown(b.s, x))
+			x = expr.ToKnown(b.s, x)
+			if err := checkEquatable(x.Type(), location(p)); err != nil {
+				return err
+			}
+			spec.partition = append(spec.partition, x)
 		}
 		order, err := b.sortExprs(w.OrderBy)
+		for i, o := range order {
+			err = cmp.Or(err, checkOrderable(o.Expr.Type(), location(w.OrderBy[i].Expr)))
+		}
 		spec.order = append(spec.order, order...)
 		return err
 	})

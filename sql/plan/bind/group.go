@@ -238,8 +238,8 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 			return nil, errorf(sqlstate.WindowingError, e.Position(), "window functions are not allowed in GROUP BY")
 		}
 	}
-	if !x.Type().Equatable() {
-		return nil, errorf(sqlstate.UndefinedFunction, e.Position(), "could not identify an equality operator for type %s", x.Type().Plain())
+	if err := checkEquatable(x.Type(), e.Position()); err != nil {
+		return nil, err
 	}
 	var keys []int
 	if g.hasSets || expr.Has(x, expr.CallsVolatile) {
@@ -333,8 +333,15 @@ func (g *grouping) outputKey(x expr.Expr, output int, targets []target) int {
 	return i
 }
 
-// apply adds the Aggregate node above node, and rewrites the expressions that are evaluated above it.
-func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem, having expr.Expr) (plan.Node, error) {
+func checkEquatable(t *types.T, pos ast.Pos) error {
+	if t.Equatable() {
+		return nil
+	}
+	return errorf(sqlstate.UndefinedFunction, pos, "could not identify an equality operator for type %s", t.Plain())
+}
+
+// apply adds the Aggregate node above node, and rewrites the expressions that are evaluated above it. It only checks the unused ones.
+func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem, having expr.Expr, unused []expr.Expr) (plan.Node, error) {
 	b := g.b
 	lv := b.level
 	keys := plan.ColSet{}
@@ -415,6 +422,9 @@ func (g *grouping) apply(node plan.Node, targets []target, order, on []sortItem,
 		spec.order = plan.MapSort(spec.order, rewriteKey)
 		spec.partition = plan.MapAll(spec.partition, rewriteKey)
 		u.spec = &spec
+	}
+	for _, x := range unused {
+		rewriteKey(x)
 	}
 	for i := range lv.sets {
 		lv.sets[i] = plan.MapFuncs(lv.sets[i], rewrite)

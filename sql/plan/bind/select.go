@@ -537,7 +537,8 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 			return nil, err
 		}
 	}
-	if err := b.checkUnusedWindows(core.Windows); err != nil {
+	unused, err := b.checkUnusedWindows(core.Windows)
+	if err != nil {
 		return nil, err
 	}
 	if len(where) > 0 {
@@ -548,7 +549,7 @@ func (b *binder) selectCore(q *ast.Select, core *ast.SelectCore, opt queryOption
 			g = &grouping{}
 		}
 		g.b = b
-		if node, err = g.apply(node, targets, order, on, having); err != nil {
+		if node, err = g.apply(node, targets, order, on, having, unused); err != nil {
 			return nil, err
 		}
 	}
@@ -634,19 +635,23 @@ func (b *binder) orderBy(list []*ast.SortBy, targets []target) ([]sortItem, erro
 }
 
 // checkUnusedWindows resolves the definitions in WINDOW that no function uses. They have no effect, but can have errors, and the
-// role needs the privileges on their columns.
-func (b *binder) checkUnusedWindows(defs []*ast.Window) error {
+// role needs the privileges on their columns. It returns their keys.
+func (b *binder) checkUnusedWindows(defs []*ast.Window) (keys []expr.Expr, _ error) {
 	for _, def := range defs {
 		if slices.ContainsFunc(b.level.windows, func(u windowUse) bool { return u.spec.pos == def.Pos }) {
 			continue
 		}
 		spec, err := b.window(def)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if err := b.frame(spec, &plan.WindowItem{}); err != nil {
-			return err
+			return nil, err
 		}
+		for _, o := range spec.order {
+			keys = append(keys, o.Expr)
+		}
+		keys = append(keys, spec.partition...)
 	}
-	return nil
+	return keys, nil
 }

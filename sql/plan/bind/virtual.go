@@ -25,6 +25,9 @@ func (b *binder) expandVirtual(it *nsItem, t *catalog.Table) *nsItem {
 		if !c.Virtual || c.Generated == nil || c.Generated.SQL == "" { // CREATE TABLE may not have set the expression yet
 			continue
 		}
+		if it.cols[i].id == plan.NoCol { // a child that is read through its parent lacks its own columns
+			continue
+		}
 		// A table and its partitions share their columns, but may have different expressions.
 		column := b.md.Columns[it.cols[i].id]
 		column.View, column.ViewNum = t.ID, c.Num

@@ -450,8 +450,14 @@ func (c *collations) mismatch(s collation) {
 
 // determined reports an error if an operation on texts has no collation.
 func (c *collations) determined(s collation, operation string) {
-	if s.id == 0 || s.strength == conflictingCollations {
-		c.fail(sqlstate.New(sqlstate.IndeterminateCollation, "could not determine which collation to use for %s", operation).
-			WithHint("Use the COLLATE clause to set the collation explicitly."), ast.NoPos)
+	if s.undetermined() {
+		c.fail(errUndetermined(operation), ast.NoPos)
 	}
+}
+
+func (s collation) undetermined() bool { return s.id == 0 || s.strength == conflictingCollations }
+
+func errUndetermined(operation string) *sqlstate.Error {
+	return sqlstate.New(sqlstate.IndeterminateCollation, "could not determine which collation to use for %s", operation).
+		WithHint("Use the COLLATE clause to set the collation explicitly.")
 }

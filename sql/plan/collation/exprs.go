@@ -92,13 +92,16 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 			return c.inList(x, s)
 		}
 	case *expr.IsDistinct:
+		if x.Eq.Args[0].Type().CollationOf() != 0 {
+			c.determined(s, "string comparison")
+		}
 		out := *x
 		out.Eq = c.equalityCall(x.Eq, s)
 		return &out
 	case *expr.NullIf:
 		params := expr.ParamsOf([]*types.T{x.Eq.Args[0].Type(), x.Eq.Args[1].Type()})
 		eq := c.equalityCall(x.Eq.WithChildren(params).(*expr.Call), s)
-		if eq.Args[0] != params[0] { // it compares keys, but the result is the argument itself
+		if eq.Args[0] != params[0] || eq.Fn == compareUndetermined { // it compares keys, but the result is the argument itself
 			return &expr.NullIf{Eq: x.Eq, Test: eq}
 		}
 		return &expr.NullIf{Eq: eq.WithChildren(x.Eq.Args).(*expr.Call)}
@@ -146,8 +149,8 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 		return c.applied(x, s)
 	}
 	t := x.Args[0].Type()
-	if t.CollationOf() != 0 {
-		c.determined(s, "string comparison")
+	if t.CollationOf() != 0 && s.undetermined() {
+		return &expr.Call{Fn: compareUndetermined, Args: x.Args, T: x.T}
 	}
 	use := comparisonOf(op)
 	if !c.needsKey(s, t, use) {
@@ -155,6 +158,12 @@ func (c *collations) call(x *expr.Call, s collation) expr.Expr {
 	}
 	return c.built(c.Registry.Operator(c.Settings, op.String(), c.key(x.Args[0], s, use), c.key(x.Args[1], s, use)))
 }
+
+// compareUndetermined replaces a comparison of texts without a collation. As in PostgreSQL, it fails only when it gets two values.
+var compareUndetermined = &expr.Function{Name: "spanlite_compare_undetermined", Args: []*types.T{types.Text, types.Text}, Ret: types.Bool,
+	Fn2: func(*expr.EvalContext, types.Datum, types.Datum) (types.Datum, error) {
+		return types.Null, errUndetermined("string comparison")
+	}}
 
 // applied applies a collation to a call that is not a comparison.
 func (c *collations) applied(x *expr.Call, s collation) expr.Expr {

@@ -131,11 +131,26 @@ func AlterDatabase(x *change.Txn, stmt *ast.AlterDatabase) error {
 		} else if !known {
 			return change.UnsupportedAt(o.Pos, "ALTER DATABASE with option %q", o.Name)
 		}
-		if o.Name == "allow_connections" && db.NoConnections && db.ID == x.Catalog.Path.Database {
-			return sqlstate.New(sqlstate.InvalidParameterValue, "cannot disallow connections for current database")
+		if o.Name == "allow_connections" && db.NoConnections {
+			if err := keepOwnOpen(x, db); err != nil {
+				return err
+			}
 		}
 	}
 	return x.Catalog.Put(x.Ctx, db)
+}
+
+// keepOwnOpen returns an error unless the session's database still allows connections after the transaction has closed db.
+// Otherwise, sessions in two databases could close each other's, and nobody could log in to open one again.
+func keepOwnOpen(x *change.Txn, db *catalog.Database) error {
+	if db.ID == x.Catalog.Path.Database {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "cannot disallow connections for current database")
+	}
+	d, err := x.Lock(x.Catalog.Path.Database)
+	if own, _ := d.(*catalog.Database); err == nil && own.NoConnections {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot disallow connections for database %q while the current database does not allow them", db.Name)
+	}
+	return err
 }
 
 // DatabaseOption applies an option of CREATE or ALTER DATABASE. It returns false if the option is not common to both.

@@ -99,6 +99,9 @@ func SelectOver(t *catalog.Table, exprs ...ast.Expr) *ast.Select {
 	return &ast.Select{Body: core}
 }
 
+// mayUseTableOID has the kinds of expressions that may use the system column tableoid.
+var mayUseTableOID = []string{"check constraints", "column generation expressions", "transform expressions"}
+
 // BindIn binds expressions over the columns of t in the given context. what names the clause in messages.
 func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []ast.Expr) ([]expr.Expr, error) {
 	l, err := bind.Statement(x.Ctx, pc, SelectOver(t, exprs...))
@@ -138,7 +141,7 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 			case *expr.ColumnRef:
 				c := *e
 				col := &l.Meta.Columns[e.Ordinal]
-				if col.Rel != nil && col.Ord == plan.TableOIDOrd && (what == "check constraints" || what == "column generation expressions") {
+				if col.Rel != nil && col.Ord == plan.TableOIDOrd && slices.Contains(mayUseTableOID, what) {
 					return bind.TableOID(t)
 				}
 				c.Ordinal = col.Ord

@@ -421,6 +421,9 @@ func SetKeyClass(x *change.Txn, strategy byte, k *catalog.IndexColumn, name ast.
 		return badObject("operator class %q of access method %s is missing support function %d for type %s", g.Name, g.Method, support.Number, k.Type.Plain())
 	}
 	k.OpClass, k.UserClass, k.Support = "", g.ID, members[i].Object
+	if method == "" && k.Support < catalog.FirstUserID && x.Session.PlanContext().Registry.FunctionByOID(types.OID(k.Support)) == nil {
+		k.Support = 0 // a function such as btint4cmp, which stands for the order of the type
+	}
 	for _, id := range []catalog.ID{k.UserClass, k.Support} {
 		if exists, err := x.Catalog.LockShared(x.Ctx, id); err != nil || !exists && id >= catalog.FirstUserID {
 			return cmp.Or(err, index.NoOpClass(method, g.Name))

@@ -51,6 +51,15 @@ func PlainColumn(el *ast.IndexElem) *ast.IndexElem {
 	return &plain
 }
 
+// PlainKey is like PlainColumn for a key of t. The name of t in parentheses remains an expression, unless a column has this name.
+func PlainKey(t *catalog.Table, el *ast.IndexElem) *ast.IndexElem {
+	plain := PlainColumn(el)
+	if _, _, column := t.ColumnByName(plain.Column); el.Expr != nil && plain.Column == t.Name && !column {
+		return el
+	}
+	return plain
+}
+
 // New returns the descriptor of a new index of t.
 func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index, error) {
 	ix := &catalog.Index{Name: stmt.Name, Unique: stmt.Unique, NullsNotDistinct: stmt.NullsNotDistinct, Options: change.Params(stmt.With)}
@@ -64,7 +73,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 	for _, el := range stmt.Elems {
 		c := catalog.IndexColumn{Desc: el.Direction == ast.SortDesc, OpClass: el.OpClass.Name}
 		c.NullsFirst = el.Nulls == ast.NullsFirst || el.Nulls == ast.NullsDefault && c.Desc
-		el = PlainColumn(el)
+		el = PlainKey(t, el)
 		if el.Column != "" {
 			if catalog.SystemColumn(el.Column) != nil {
 				return nil, sqlstate.New(sqlstate.FeatureNotSupported, "index creation on system columns is not supported")
@@ -135,7 +144,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 		}
 		ix.Predicate = x.RowExpr(t, p, stored, uses)
 	}
-	if slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Virtual && ix.Uses(c.Num) }) {
+	if slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return c.Virtual && names(ix, c.Num) }) {
 		return nil, ErrVirtual("indexes")
 	}
 	if err := CoversPartitionKey(t, ix); err != nil {
@@ -153,6 +162,22 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 	}
 	ix.ID = uint32(ix.OID)
 	return ix, nil
+}
+
+// names reports whether an index uses a column other than as a part of the whole row.
+func names(ix *catalog.Index, num catalog.AttNum) bool {
+	return slices.Contains(ix.Include, num) || ix.Predicate != nil && NamesColumn(ix.Predicate, num) ||
+		slices.ContainsFunc(ix.Columns, func(k catalog.IndexColumn) bool { return k.Num == num || k.Expr != nil && NamesColumn(k.Expr, num) })
+}
+
+// NamesColumn reports whether the stored tree of e has a reference with the number. That of the whole row is 0.
+func NamesColumn(e *catalog.Expr, num catalog.AttNum) (found bool) {
+	tree, _ := ast.Decode(e.SQL)
+	ast.EachNode(tree, func(n any) {
+		c, ok := n.(*ast.RowColumn)
+		found = found || ok && c.Num == int16(num)
+	})
+	return found
 }
 
 // Predicate returns e as the condition of a partial index, or an error if it cannot be one.

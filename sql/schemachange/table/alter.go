@@ -158,9 +158,8 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 	slices.SortStableFunc(actions, func(a, b *ast.AlterAction) int { return cmp.Compare(pass(a), pass(b)) })
 	// drops is the number of actions that drop something, or -1 if there are no others.
 	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) != passDrop })
-	if drops > 0 && len(a.old.InheritedBy) > 0 && from != FromParent {
-		// The children must lose a column or constraint before they get another one with the same name.
-		return applyInSteps(x, stmt, id, from, actions[:drops], actions[drops:])
+	if n := stepOfAncestor(actions); n < len(actions) && len(a.old.InheritedBy) > 0 && from != FromParent {
+		return applyInSteps(x, stmt, id, from, actions[:n], actions[n:])
 	}
 	if first, later := splitLaterDefaults(actions); len(later) > 0 && (len(a.old.InheritedBy) > 0 || a.old.Partitioned()) {
 		// The children copy a new column from their parent. It must still have the default for the existing rows.
@@ -206,6 +205,20 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 		}
 	}
 	return a.recheckForeignKeys()
+}
+
+// stepOfAncestor returns how many of the sorted actions the children of a table can follow at once. They see only the final state of
+// their parent.
+func stepOfAncestor(actions []*ast.AlterAction) int {
+	for i, act := range actions {
+		switch {
+		case pass(actions[0]) == passDrop && pass(act) > passType: // USING still sees the dropped columns
+			return i // the children must lose a column or constraint before they get another one with the same name
+		case act.Kind == ast.AlterConstraint && (act.Table.Inherit || act.Table.NoInherit):
+			return i + 1
+		}
+	}
+	return len(actions)
 }
 
 // splitLaterDefaults separates the actions that set the default of a column which an earlier action adds.

@@ -70,9 +70,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	}
 	col, num := t.Column(nc.Num), nc.Num
 	col.NotLocal = a.cause == FromParent && t.Parent == 0
-	if err := addToWholeRows(t, col); err != nil {
-		return err
-	}
+	addToWholeRows(t, col)
 	if k := nc.NotNull; k != nil {
 		if _, err := tabledef.NotNullColumn(t, k); err != nil {
 			return err
@@ -227,11 +225,20 @@ func recurseDropColumn(r *recursion, act *ast.AlterAction) (bool, error) {
 }
 
 func checkColumnType(a *Alteration, act *ast.AlterAction, p position) error {
-	if err := checkOwnColumn(a, act.Name, "alter", p); err != nil || !p.ancestor {
-		return atColumn(act, err)
+	if c, _, ok := a.T.ColumnByName(act.Name); ok && c.Generated != nil && act.Using != nil {
+		return sqlstate.New(sqlstate.InvalidColumnDefinition, "cannot specify USING when altering type of generated column").
+			WithDetail("Column %q is a generated column.", c.Name).At(int(act.NamePos))
 	}
-	if _, _, ok := a.T.ColumnByName(act.Name); ok && p.only {
+	return atColumn(act, checkOwnColumn(a, act.Name, "alter", p))
+}
+
+// checkChildrenRetyped returns an error unless a column gets its new type in all children, and in all their parents.
+func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction) error {
+	if a.leavesChildren() {
 		return invalidDefinition("type of inherited column %q must be changed in child tables too", act.Name)
+	}
+	if a.cause == FromParent || len(a.T.InheritedBy) == 0 {
+		return nil
 	}
 	tree := append(a.Txn.Descendants(a.T.ID), a.T.ID)
 	for _, id := range tree {
@@ -270,19 +277,6 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	if err := rowsNotStored(x, t); err != nil {
 		return err
 	}
-	if c.Generated != nil && act.Using != nil {
-		return sqlstate.New(sqlstate.InvalidColumnDefinition, "cannot specify USING when altering type of generated column").
-			WithDetail("Column %q is a generated column.", c.Name)
-	}
-	for _, k := range t.Columns {
-		if k.Generated != nil && slices.Contains(k.Generated.Columns, c.Num) {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column").
-				WithDetail("Column %q is used by generated column %q.", c.Name, k.Name)
-		}
-	}
-	if users := columnUsers(x, t, c.Num, ""); len(users) > 0 {
-		return errColumnInUse(x, users[0], c.Name)
-	}
 	using := act.Using
 	switch using.(type) {
 	case nil:
@@ -309,6 +303,18 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		}
 		return sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
 			WithHint("You might need to add an explicit cast.")
+	}
+	if err := a.checkChildrenRetyped(act); err != nil {
+		return err
+	}
+	for _, k := range t.Columns {
+		if k.Generated != nil && slices.Contains(k.Generated.Columns, c.Num) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column").
+				WithDetail("Column %q is used by generated column %q.", c.Name, k.Name)
+		}
+	}
+	if users := columnUsers(x, t, c.Num, ""); len(users) > 0 {
+		return errColumnInUse(x, users[0], c.Name)
 	}
 	if c.Identity != 0 && !c.SharesIdentity {
 		if err := tabledef.IdentityType(typ); err != nil {
@@ -568,20 +574,17 @@ func (a *Alteration) errHasDefault(c *catalog.Column) error {
 
 // addIdentity executes ADD GENERATED ... AS IDENTITY.
 func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error {
-	if err := tabledef.IdentityType(c.Type); err != nil {
-		return err
+	if c.RejectsNull() && !c.NotNull {
+		return a.errNotValid(c)
+	}
+	if !c.NotNull {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q must be declared NOT NULL before identity can be added", c.Name, a.T.Name)
 	}
 	if c.Identity != 0 {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q is already an identity column", c.Name, a.T.Name)
 	}
 	if c.Default != nil || c.Generated != nil {
 		return a.errHasDefault(c)
-	}
-	if c.RejectsNull() && !c.NotNull {
-		return a.errNotValid(c)
-	}
-	if !c.NotNull {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "column %q of relation %q must be declared NOT NULL before identity can be added", c.Name, a.T.Name)
 	}
 	identity := byte('d')
 	if act.Constraint.Always {

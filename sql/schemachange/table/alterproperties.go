@@ -161,18 +161,26 @@ func (a *Alteration) switchRule(act *ast.AlterAction) error {
 // switchTriggers executes ENABLE and DISABLE TRIGGER. ALL includes the internal triggers by which PostgreSQL enforces
 // constraints.
 func (a *Alteration) switchTriggers(act *ast.AlterAction) error {
-	if act.Triggers == ast.NamedTrigger {
-		g := a.T.TriggerByName(act.Name)
-		if g == nil {
-			return undefinedTrigger(a.T, act.Name)
-		}
+	if act.Triggers == ast.NamedTrigger && a.T.TriggerByName(act.Name) == nil {
+		return undefinedTrigger(a.T, act.Name)
+	}
+	set := func(_ *catalog.Table, g *catalog.Trigger) error {
 		g.Firing = change.Firings[act.Value]
 		return nil
 	}
 	for i := range a.T.Triggers {
-		a.T.Triggers[i].Firing = change.Firings[act.Value]
+		g := &a.T.Triggers[i]
+		if a.cause == FromParent || act.Triggers == ast.NamedTrigger && g.Name != act.Name { // a partition's own triggers do not change
+			continue
+		}
+		if g.Firing = change.Firings[act.Value]; a.only {
+			continue
+		}
+		if err := editTriggerParts(a.Txn, a.T.ID, g.OID, set); err != nil {
+			return err
+		}
 	}
-	if act.Triggers == ast.UserTriggers {
+	if act.Triggers != ast.AllTriggers {
 		return nil
 	}
 	constrained := hasConstraintTriggers(a.Txn, a.T)
@@ -198,13 +206,9 @@ func switchesNothing(x *change.Txn, stmt *ast.AlterTable, t *catalog.Table) bool
 		len(t.Triggers) == 0 && !t.TriggersOff && !hasConstraintTriggers(x, t)
 }
 
-// recurseSwitchTriggers also switches the partitions' parts of triggers. Statement triggers have none.
+// recurseSwitchTriggers also switches the constraints of partitions.
 func recurseSwitchTriggers(r *recursion, act *ast.AlterAction) (bool, error) {
-	if r.partitioned == nil {
-		return false, nil
-	}
-	g := r.partitioned.TriggerByName(act.Name)
-	return g == nil || g.Type&catalog.TriggerRow != 0, nil
+	return r.partitioned != nil && act.Triggers == ast.AllTriggers, nil
 }
 
 // UndefinedRule is the error for an unknown rule.

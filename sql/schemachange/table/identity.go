@@ -3,6 +3,7 @@ package table
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
@@ -55,6 +56,11 @@ func passIdentities(x *change.Txn, id catalog.ID) error {
 func checkIdentity(phrase string) func(*Alteration, *ast.AlterAction, position) error {
 	return func(a *Alteration, act *ast.AlterAction, p position) error {
 		c, _, ok := a.T.ColumnByName(act.Name)
+		if ok && act.Kind == ast.AlterColumnAddIdentity {
+			if err := tabledef.IdentityType(c.Type); err != nil {
+				return err
+			}
+		}
 		switch own := ok && c.Identity != 0 && !c.SharesIdentity; {
 		case a.only && a.T.Partitioned():
 			return invalidDefinition("cannot %s only the partitioned table", phrase).WithHint(hintWithoutOnly)

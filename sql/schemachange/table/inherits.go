@@ -134,7 +134,7 @@ func inheritColumn(x *change.Txn, t, p *catalog.Table, c *catalog.Column, m conf
 // asInherited returns a column as a new child inherits it. Identity values are generated only for rows inserted through the parent.
 func asInherited(c *catalog.Column) catalog.Column {
 	own := *c
-	own.NotNull, own.Required = c.PassesNotNull(), catalog.NotNullConstraint{}
+	own.NotNull, own.Required, own.StatTarget, own.Options = c.PassesNotNull(), catalog.NotNullConstraint{}, 0, nil
 	if own.NotNull {
 		own.Required = catalog.NotNullConstraint{Name: c.Required.Name, NotLocal: true}
 	}

@@ -269,12 +269,6 @@ func (a *Alteration) setInherit(c *catalog.Column, inherit bool) error {
 
 // recurseSetInherit gives the children the constraint of the column c, or makes it their own. ONLY has no effect.
 func recurseSetInherit(r *recursion, act *ast.AlterAction, c *catalog.Column) (bool, error) {
-	undoes := func(a *ast.AlterAction) bool {
-		return a.Kind == ast.AlterConstraint && a.Name == act.Name && a.Table.NoInherit
-	}
-	if act.Table.Inherit && c.Required.NoInherit && slices.ContainsFunc(r.stmt.Actions, undoes) { // children see only the parent's final state
-		return false, sqlstate.Unsupported("setting both INHERIT and NO INHERIT for constraint %q", act.Name).WithHint("Use two statements.")
-	}
 	if own, _, ok := r.child.ColumnByName(c.Name); ok && act.Table.NoInherit && !c.Required.NoInherit {
 		return false, r.disinherit(func(t *catalog.Table) { t.Column(own.Num).Required.NotLocal = false })
 	}

@@ -117,7 +117,11 @@ func createPartition(x *change.Txn, t, parent *catalog.Table, stmt *ast.CreateTa
 		}
 	}
 	shareIdentities(x, parent, t)
-	p, at, err := tabledef.PartitionBound(x, parent, t.Name, stmt.PartOf)
+	p, err := tabledef.PartitionBound(x, parent, stmt.PartOf)
+	if err != nil {
+		return err
+	}
+	at, err := tabledef.PlacePartition(x, parent, t.Name, stmt.PartOf, p)
 	if err != nil {
 		return err
 	}
@@ -138,6 +142,9 @@ func createPartition(x *change.Txn, t, parent *catalog.Table, stmt *ast.CreateTa
 	}
 	a := &Alteration{Txn: x, T: t, old: t}
 	if err := a.inherit(parent, nil); err != nil {
+		return err
+	}
+	if err := a.inheritForeignKeys(parent); err != nil {
 		return err
 	}
 	for i := range t.Checks { // the partition has no rows
@@ -335,6 +342,14 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 	if !parent.Partitioned() {
 		return notPartitioned(parent)
 	}
+	var p catalog.Partition
+	err = evaluate(parent.OwnerID(), func() (err error) {
+		p, err = tabledef.PartitionBound(x, parent, act.Bound)
+		return err
+	})
+	if err != nil {
+		return err
+	}
 	rel, err := x.Relation(act.Ref)
 	if err != nil {
 		return err
@@ -383,13 +398,15 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 	if err != nil {
 		return err
 	}
-	var p catalog.Partition
+	if err := fits(parent, a.T); err != nil {
+		return err
+	}
 	var at int
 	err = evaluate(parent.OwnerID(), func() (err error) {
-		if p, at, err = tabledef.PartitionBound(x, parent, old.Name, act.Bound); err != nil {
+		if at, err = tabledef.PlacePartition(x, parent, old.Name, act.Bound, p); err != nil {
 			return err
 		}
-		if err := fits(x, parent, a.T); err != nil {
+		if err := hasAllOf(x, parent, a.T); err != nil {
 			return err
 		}
 		return verifyPartition(x, parent, a.old, p, at)
@@ -420,18 +437,28 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 	if err := passIdentities(x, old.ID); err != nil {
 		return err
 	}
-	if parent, err = onParent.MutableTable(id); err != nil { // a foreign key of the partition may have changed the parent
+	if err := evaluate(parent.OwnerID(), func() error { return addPartition(x, parent, a.T, p, at) }); err != nil || len(parent.ForeignKeys) == 0 {
 		return err
 	}
-	return evaluate(parent.OwnerID(), func() error { return addPartition(x, parent, a.T, p, at) })
+	// The foreign keys come last. If one references the parent, the rows of the new partition may reference each other.
+	if a, err = alteration(x, old.ID); err != nil {
+		return err
+	}
+	if err := a.inheritForeignKeys(parent); err != nil {
+		return err
+	}
+	if err := a.finish(); err != nil {
+		return err
+	}
+	return PassDown(x, a.old)
 }
 
 func notPartitioned(t *catalog.Table) error {
 	return sqlstate.New(sqlstate.InvalidObjectDefinition, "table %q is not partitioned", t.Name)
 }
 
-// fits returns an error if a table cannot become a partition of parent, because its columns differ or a constraint is missing.
-func fits(x *change.Txn, parent, t *catalog.Table) error {
+// fits returns an error if a table cannot become a partition of parent, because of a column or a trigger of its own.
+func fits(parent, t *catalog.Table) error {
 	for _, c := range t.Live {
 		if c.Identity != 0 {
 			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "table %q being attached contains an identity column %q", t.Name, c.Name).
@@ -448,7 +475,7 @@ func fits(x *change.Txn, parent, t *catalog.Table) error {
 				WithDetail("ROW triggers with transition tables are not supported on partitions.")
 		}
 	}
-	return hasAllOf(x, parent, t)
+	return nil
 }
 
 // hasAllOf returns an error if a table cannot become a child of parent, because it lacks a column or a constraint.
@@ -546,6 +573,14 @@ func attachIndex(x *change.Txn, parent *catalog.Table, px *catalog.Index, act *a
 	own := t.IndexByOID(ix.OID)
 	if !tabledef.IsPart(parent, px, t, own) {
 		return refuse(sqlstate.InvalidObjectDefinition, "The index definitions do not match.")
+	}
+	if px.Constraint != 0 && own.Constraint == 0 {
+		return refuse(sqlstate.InvalidObjectDefinition, "The index %q belongs to a constraint in table %q but no constraint exists for index %q.", px.Name, parent.Name, ix.Name)
+	}
+	for _, k := range own.Columns {
+		if c := t.Column(k.Num); px.Constraint == 'p' && !c.RejectsNull() {
+			return invalidDefinition("invalid primary key definition").WithDetail("Column %q of relation %q is not marked NOT NULL.", c.Name, t.Name)
+		}
 	}
 	own.Parent = px.OID
 	return x.Catalog.Put(x.Ctx, t)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
@@ -18,7 +19,7 @@ import (
 // A partition has its own copy of every index, foreign key, row trigger and check constraint of its parent. These copies are
 // called parts. The field Parent of a part contains the OID of the original. Check constraints are matched by name instead.
 //
-// Only inherit creates parts. If a table had a matching object before it was attached, that object becomes the part. A statement
+// Only inherit and inheritForeignKeys create parts. If a table had a matching object before it was attached, that object becomes the part. A statement
 // that adds something to a partitioned table changes only this table, and then calls PassDown.
 
 // alteration returns an alteration of the table with the given ID.
@@ -55,6 +56,9 @@ func passDownAs(x *change.Txn, before *catalog.Table, right change.ChildRight, r
 		}
 		a.replacesTriggers = replace
 		if err := a.inherit(parent, before); err != nil {
+			return err
+		}
+		if err := a.inheritForeignKeys(parent); err != nil {
 			return err
 		}
 		if err := a.finish(); err != nil {
@@ -111,7 +115,8 @@ func eachPartition(x *change.Txn, id catalog.ID, fn func(parent *catalog.Table, 
 	return nil
 }
 
-// inherit adds missing parts to a partition. If the partition is not new, before is the parent as it was before the statement.
+// inherit adds missing parts to a partition, except for foreign keys. If the partition is not new, before is the parent as it was
+// before the statement.
 func (a *Alteration) inherit(parent, before *catalog.Table) error {
 	if err := a.inheritIndexes(parent, before); err != nil {
 		return err
@@ -136,9 +141,10 @@ func (a *Alteration) inherit(parent, before *catalog.Table) error {
 			return err
 		}
 	}
-	if err := a.inheritTriggers(parent); err != nil {
-		return err
-	}
+	return a.inheritTriggers(parent)
+}
+
+func (a *Alteration) inheritForeignKeys(parent *catalog.Table) error {
 	for _, fk := range parent.ForeignKeys {
 		if err := a.inheritForeignKey(parent, fk); err != nil {
 			return err
@@ -166,7 +172,11 @@ func (a *Alteration) inheritIndexes(parent, before *catalog.Table) error {
 		if !lacksIndex(t, px, before) {
 			continue
 		}
-		if ix := tabledef.SamePart(parent, px, t); ix != nil && (before != nil || catalog.IndexValid(x.Catalog.Table, t, ix)) {
+		// As in PostgreSQL, only a new primary key of the parent accepts a UNIQUE constraint.
+		suits := func(ix *catalog.Index) bool {
+			return before != nil || catalog.IndexValid(x.Catalog.Table, t, ix) && (px.Constraint == 0 || ix.Constraint == px.Constraint)
+		}
+		if ix := tabledef.SamePart(parent, px, t, suits); ix != nil {
 			ix.Parent = px.OID
 			continue
 		}
@@ -184,7 +194,9 @@ func (a *Alteration) inheritIndexes(parent, before *catalog.Table) error {
 			}
 		}
 		t.Indexes = append(t.Indexes, *ix)
-		a.indexes = append(a.indexes, ix.OID)
+		if !invariant.Mutated(invariant.SkipPartitionIndexes) {
+			a.indexes = append(a.indexes, ix.OID)
+		}
 	}
 	return nil
 }
@@ -221,7 +233,7 @@ func createPartitionedIndex(x *change.Txn, t *catalog.Table, stmt *ast.CreateInd
 			return err
 		}
 		return y.EachLeaf(t, func(leaf *catalog.Table) error {
-			if small, err := y.IsSmall(leaf); small || err != nil || tabledef.SamePart(t, px, leaf) != nil {
+			if small, err := y.IsSmall(leaf); small || err != nil || tabledef.SamePart(t, px, leaf, nil) != nil {
 				return err
 			}
 			part, err := tabledef.IndexPart(y, t, px, leaf)
@@ -379,8 +391,8 @@ func dropTriggerPartsOf(x *change.Txn, id, trigger catalog.ID) error {
 	})
 }
 
-// renameTriggerParts renames the parts of a row trigger of a partitioned table.
-func renameTriggerParts(x *change.Txn, id, trigger catalog.ID, name string) error {
+// editTriggerParts changes the parts of a row trigger of a partitioned table.
+func editTriggerParts(x *change.Txn, id, trigger catalog.ID, edit func(*catalog.Table, *catalog.Trigger) error) error {
 	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
 		isPart := func(g catalog.Trigger) bool { return g.Parent == trigger }
 		if !slices.ContainsFunc(x.Catalog.Table(part).Triggers, isPart) {
@@ -395,13 +407,13 @@ func renameTriggerParts(x *change.Txn, id, trigger catalog.ID, name string) erro
 		}
 		i := slices.IndexFunc(t.Triggers, isPart)
 		own := t.Triggers[i].OID
-		if err := nameTrigger(t, &t.Triggers[i], name); err != nil {
+		if err := edit(t, &t.Triggers[i]); err != nil {
 			return err
 		}
 		if err := x.Catalog.Put(x.Ctx, t); err != nil {
 			return err
 		}
-		return renameTriggerParts(x, part, own, name)
+		return editTriggerParts(x, part, own, edit)
 	})
 }
 

@@ -23,7 +23,7 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 	for was, is := range changes.All {
 		old, _ := was.(*catalog.Table)
 		t, _ := is.(*catalog.Table)
-		if old == nil || t == nil || sameFields(catalog.RowType(old), catalog.RowType(t)) {
+		if old == nil || t == nil || sameFields(catalog.RowType(old), catalog.RowType(t)) && sameVirtual(old, t) {
 			continue
 		}
 		for ix := range t.AllIndexes {
@@ -44,6 +44,14 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 		}
 	}
 	return nil
+}
+
+// sameVirtual reports whether the virtual columns of a table have kept their types and expressions.
+func sameVirtual(old, t *catalog.Table) bool {
+	return !slices.ContainsFunc(t.Columns, func(c catalog.Column) bool {
+		was := old.Column(c.Num)
+		return c.Virtual && (was == nil || !was.Virtual || !was.Type.Identical(c.Type) || was.Generated.SQL != c.Generated.SQL)
+	})
 }
 
 // sameFields reports whether no field was added to or dropped from a type, at any level.
@@ -110,17 +118,7 @@ func usesReshaped(x *change.Txn, old, t *catalog.Table, e *catalog.Expr) (found 
 	return found
 }
 
-func hasWholeRow(e *catalog.Expr) bool { return namesColumn(e, 0) }
-
-// namesColumn reports whether the stored tree of e has a reference with the number. That of the whole row is 0.
-func namesColumn(e *catalog.Expr, num catalog.AttNum) (found bool) {
-	tree, _ := ast.Decode(e.SQL)
-	ast.EachNode(tree, func(n any) {
-		c, ok := n.(*ast.RowColumn)
-		found = found || ok && c.Num == int16(num)
-	})
-	return found
-}
+func hasWholeRow(e *catalog.Expr) bool { return index.NamesColumn(e, 0) }
 
 // wholeRowExprs returns the expressions of checks and indexes that use the whole row.
 func wholeRowExprs(t *catalog.Table) (list []*catalog.Expr) {
@@ -134,20 +132,16 @@ func wholeRowExprs(t *catalog.Table) (list []*catalog.Expr) {
 }
 
 // addToWholeRows makes the expressions over the whole row depend on a new column.
-func addToWholeRows(t *catalog.Table, c *catalog.Column) error {
+func addToWholeRows(t *catalog.Table, c *catalog.Column) {
 	for _, e := range wholeRowExprs(t) {
 		e.Columns = append(e.Columns, c.Num)
 	}
-	if c.Virtual && slices.ContainsFunc(t.Indexes, func(ix catalog.Index) bool { return ix.Uses(c.Num) }) {
-		return index.ErrVirtual("indexes")
-	}
-	return nil
 }
 
 // removeFromWholeRows lets the expressions over the whole row survive the drop of a column, unless they also name it.
 func removeFromWholeRows(t *catalog.Table, num catalog.AttNum) {
 	for _, e := range wholeRowExprs(t) {
-		if !namesColumn(e, num) && !slices.Contains(ast.Attributes(e.SQL), ast.Attribute{Type: ast.OID(t.TypeOID), Num: int16(num)}) {
+		if !index.NamesColumn(e, num) && !slices.Contains(ast.Attributes(e.SQL), ast.Attribute{Type: ast.OID(t.TypeOID), Num: int16(num)}) {
 			e.Columns = slices.DeleteFunc(e.Columns, func(n catalog.AttNum) bool { return n == num })
 		}
 	}

@@ -372,7 +372,7 @@ func RenameTrigger(x *change.Txn, stmt *ast.Rename) error {
 	}); err != nil {
 		return err
 	}
-	return renameTriggerParts(x, of, renamed, stmt.New)
+	return editTriggerParts(x, of, renamed, func(t *catalog.Table, g *catalog.Trigger) error { return nameTrigger(t, g, stmt.New) })
 }
 
 func nameTrigger(t *catalog.Table, g *catalog.Trigger, name string) error {

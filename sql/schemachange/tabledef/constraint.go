@@ -2,6 +2,7 @@ package tabledef
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -60,7 +61,11 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if err != nil {
 		return sqlstate.From(err).At(int(k.Pos))
 	}
-	name, label, cols := k.Name, "key", change.ColumnNames(t, slices.Concat(nums, include))
+	var words []string
+	for _, n := range slices.Concat(nums, include) {
+		words = index.DistinctLabel(words, t.Column(n).Name)
+	}
+	name, label, cols := k.Name, "key", strings.Join(words, "_")
 	if primary {
 		label, cols = "pkey", ""
 	}
@@ -247,6 +252,10 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 			fk.SetColumns = append(fk.SetColumns, set[0])
 		}
 	}
+	target, err := referencedKey(x, ref, &fk, r)
+	if err != nil {
+		return nil, err
+	}
 	for _, n := range nums {
 		if t.Column(n).Generated == nil {
 			continue
@@ -261,10 +270,6 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 	}
 	if t.VirtualAmong(nums...) != nil {
 		return nil, index.ErrVirtual("foreign key constraints")
-	}
-	target, err := referencedKey(x, ref, &fk, r)
-	if err != nil {
-		return nil, err
 	}
 	fk.RefIndex, fk.Orders = target.OID, ReferenceOrders(x, ref, target, fk.RefColumns)
 	if k.Name == "" {

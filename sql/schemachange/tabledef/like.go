@@ -198,7 +198,7 @@ func copyIndexes(x *change.Txn, src, t *catalog.Table, comments bool) error {
 			t.Indexes = append(t.Indexes, *ix)
 			own = &t.Indexes[len(t.Indexes)-1]
 		} else {
-			own = SamePart(src, px, t)
+			own = SamePart(src, px, t, func(ix *catalog.Index) bool { return ix.Constraint == px.Constraint })
 		}
 		if own != nil && comments {
 			own.Comment = px.Comment

@@ -37,9 +37,8 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 	}
 	for _, el := range spec.Keys {
 		k := catalog.IndexColumn{OpClass: el.OpClass.Name}
-		if plain := index.PlainColumn(el); !isRowOf(t, plain, el) {
-			el = plain
-		}
+		collated := ast.Is[*ast.Collate](el.Expr) // a clause outside of the expression resolves no conflict
+		el = index.PlainKey(t, el)
 		if column := el.Column; column != "" {
 			if catalog.SystemColumn(column) != nil {
 				return sqlstate.New(sqlstate.InvalidObjectDefinition, "cannot use system column %q in partition key", column).At(int(el.Pos))
@@ -85,19 +84,23 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 				}
 			}
 		}
+		_, conflict, err := index.ComparedType(x, t, &k)
+		if err != nil {
+			return err
+		}
+		if conflict && !collated {
+			return sqlstate.New(sqlstate.InvalidTableDefinition, "no collation was derived for partition key column %d with collatable type %s",
+				len(p.Keys)+1, k.Type.Plain()).WithHint("Use the COLLATE clause to set the collation explicitly.")
+		}
 		if err := index.SetCollation(x, t, &k, el.Collation); err != nil {
 			return err
 		}
 		if err := function.SetKeyClass(x, strategy, &k, el.OpClass); err != nil {
 			return err
 		}
-		compared, conflict, err := index.ComparedType(x, t, &k)
+		compared, _, err := index.ComparedType(x, t, &k)
 		if err != nil {
 			return err
-		}
-		if conflict {
-			return sqlstate.New(sqlstate.InvalidTableDefinition, "no collation was derived for partition key column %d with collatable type %s",
-				len(p.Keys)+1, k.Type.Plain()).WithHint("Use the COLLATE clause to set the collation explicitly.")
 		}
 		if k.Order, err = partitionOrder(x, t, strategy, &k, catalog.ID(compared.CollationOf())); err != nil {
 			return err
@@ -106,13 +109,6 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 	}
 	t.Partitioning = p
 	return nil
-}
-
-// isRowOf reports whether a key is written as the name of its table in parentheses, and no column has this name. plain is the result
-// of PlainColumn for el.
-func isRowOf(t *catalog.Table, plain, el *ast.IndexElem) bool {
-	_, _, column := t.ColumnByName(plain.Column)
-	return el.Expr != nil && plain.Column == t.Name && !column
 }
 
 // partitionOrder returns the rules by which a partition key compares texts. Deterministic collations agree on equality, so they
@@ -215,23 +211,17 @@ func rangeBound(x *change.Txn, parent *catalog.Table, list []ast.Expr) ([]catalo
 	return out, nil
 }
 
-// PartitionBound evaluates the bound of a new partition of parent. It also returns the position of the partition among the
-// others.
-func PartitionBound(x *change.Txn, parent *catalog.Table, name string, b *ast.PartitionBound) (p catalog.Partition, at int, err error) {
-	parts := parent.Partitioning.Partitions
-	other := func(i int) string { return x.Catalog.Table(parts[i].Table).Name }
-	wrong := func(what string) (catalog.Partition, int, error) {
-		return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "invalid bound specification for a %s partition", what).At(int(b.Pos))
+// PartitionBound evaluates the bound of a new partition of parent.
+func PartitionBound(x *change.Txn, parent *catalog.Table, b *ast.PartitionBound) (p catalog.Partition, err error) {
+	wrong := func(what string) (catalog.Partition, error) {
+		return p, sqlstate.New(sqlstate.InvalidTableDefinition, "invalid bound specification for a %s partition", what).At(int(b.Pos))
 	}
 	strategy := parent.Partitioning.Strategy
 	if b.Default {
 		if strategy == catalog.PartitionByHash {
-			return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "a hash-partitioned table may not have a default partition")
+			return p, sqlstate.New(sqlstate.InvalidTableDefinition, "a hash-partitioned table may not have a default partition")
 		}
-		if parent.DefaultPartition() != 0 {
-			return p, 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "partition %q conflicts with existing default partition %q", name, other(len(parts)-1)).At(int(b.Pos))
-		}
-		return catalog.Partition{Default: true}, len(parts), nil
+		return catalog.Partition{Default: true}, nil
 	}
 	switch strategy {
 	case catalog.PartitionByHash:
@@ -240,16 +230,13 @@ func PartitionBound(x *change.Txn, parent *catalog.Table, name string, b *ast.Pa
 		}
 		switch {
 		case b.Modulus <= 0:
-			return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "modulus for hash partition must be an integer value greater than zero")
+			return p, sqlstate.New(sqlstate.InvalidTableDefinition, "modulus for hash partition must be an integer value greater than zero")
 		case b.Remain < 0:
-			return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "remainder for hash partition must be an integer value greater than or equal to zero")
+			return p, sqlstate.New(sqlstate.InvalidTableDefinition, "remainder for hash partition must be an integer value greater than or equal to zero")
 		case b.Remain >= b.Modulus:
-			return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "remainder for hash partition must be less than modulus")
+			return p, sqlstate.New(sqlstate.InvalidTableDefinition, "remainder for hash partition must be less than modulus")
 		}
 		p.Modulus, p.Remainder = int32(b.Modulus), int32(b.Remain)
-		if err := checkModulus(x, parent, &p); err != nil {
-			return p, 0, err
-		}
 	case catalog.PartitionByList:
 		if b.In == nil {
 			return wrong("list")
@@ -257,7 +244,7 @@ func PartitionBound(x *change.Txn, parent *catalog.Table, name string, b *ast.Pa
 		for _, e := range b.In {
 			v, err := boundValue(x, parent, &parent.Partitioning.Keys[0], e)
 			if err != nil {
-				return p, 0, err
+				return p, err
 			}
 			if !slices.ContainsFunc(p.Values, func(o catalog.BoundValue) bool { return slices.Equal(o.Value, v.Value) }) {
 				p.Values = append(p.Values, v)
@@ -269,30 +256,49 @@ func PartitionBound(x *change.Txn, parent *catalog.Table, name string, b *ast.Pa
 		}
 		keys := len(parent.Partitioning.Keys)
 		if len(b.From) != keys {
-			return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "FROM must specify exactly one value per partitioning column")
+			return p, sqlstate.New(sqlstate.InvalidTableDefinition, "FROM must specify exactly one value per partitioning column")
 		}
 		if len(b.To) != keys {
-			return p, 0, sqlstate.New(sqlstate.InvalidTableDefinition, "TO must specify exactly one value per partitioning column")
+			return p, sqlstate.New(sqlstate.InvalidTableDefinition, "TO must specify exactly one value per partitioning column")
 		}
 		if p.From, err = rangeBound(x, parent, b.From); err != nil {
-			return p, 0, err
+			return p, err
 		}
 		if p.To, err = rangeBound(x, parent, b.To); err != nil {
-			return p, 0, err
+			return p, err
 		}
+	}
+	return p, nil
+}
+
+// PlacePartition returns the position of a new partition among those of parent. p is the result of PartitionBound for b.
+func PlacePartition(x *change.Txn, parent *catalog.Table, name string, b *ast.PartitionBound, p catalog.Partition) (int, error) {
+	parts := parent.Partitioning.Partitions
+	other := func(i int) string { return x.Catalog.Table(parts[i].Table).Name }
+	switch {
+	case p.Default:
+		if parent.DefaultPartition() != 0 {
+			return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "partition %q conflicts with existing default partition %q", name, other(len(parts)-1)).At(int(b.Pos))
+		}
+		return len(parts), nil
+	case p.Modulus != 0:
+		if err := checkModulus(x, parent, &p); err != nil {
+			return 0, err
+		}
+	case p.From != nil:
 		empty, value, err := partitioning.Empty(parent, &p, x.Session.EvalContext())
 		if err != nil {
-			return p, 0, err
+			return 0, err
 		}
 		if empty {
 			from, to := boundText(x, parent, p.From), boundText(x, parent, p.To)
-			return p, 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "empty range bound specified for partition %q", name).
+			return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "empty range bound specified for partition %q", name).
 				WithDetail("Specified lower bound %s is greater than or equal to upper bound %s.", from, to).At(int(b.From[value].Position()))
 		}
 	}
 	at, clash, err := partitioning.Place(parent, &p, x.Session.EvalContext())
 	if err != nil || clash == nil {
-		return p, at, err
+		return at, err
 	}
 	pos := b.Pos
 	switch {
@@ -303,7 +309,7 @@ func PartitionBound(x *change.Txn, parent *catalog.Table, name string, b *ast.Pa
 	case b.In != nil:
 		pos = b.In[clash.Value].Position()
 	}
-	return p, 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "partition %q would overlap partition %q", name, other(clash.With)).At(int(pos))
+	return 0, sqlstate.New(sqlstate.InvalidObjectDefinition, "partition %q would overlap partition %q", name, other(clash.With)).At(int(pos))
 }
 
 func boundText(x *change.Txn, parent *catalog.Table, values []catalog.BoundValue) string {
@@ -352,10 +358,11 @@ func Moved(e *catalog.Expr, from, to *catalog.Table) *catalog.Expr {
 	return &c
 }
 
-// SamePart returns an index of t that can become the part of the parent's index px, or nil if there is none.
-func SamePart(parent *catalog.Table, px *catalog.Index, t *catalog.Table) *catalog.Index {
+// SamePart returns an index of t that can become the part of the parent's index px, or nil if there is none. suits is a further
+// condition, or nil.
+func SamePart(parent *catalog.Table, px *catalog.Index, t *catalog.Table, suits func(*catalog.Index) bool) *catalog.Index {
 	for ix := range t.AllIndexes {
-		if ix.Parent == 0 && !ix.State.Changing() && IsPart(parent, px, t, ix) {
+		if ix.Parent == 0 && !ix.State.Changing() && IsPart(parent, px, t, ix) && (px.Constraint == 0 || ix.Constraint != 0) && (suits == nil || suits(ix)) {
 			return ix
 		}
 	}
@@ -369,7 +376,7 @@ func IsPart(parent *catalog.Table, px *catalog.Index, t *catalog.Table, ix *cata
 	}
 	return !ix.Hidden && ix.Unique == px.Unique && ix.NullsNotDistinct == px.NullsNotDistinct &&
 		ix.Deferrable == px.Deferrable && ix.Method == px.Method && ix.Period == px.Period &&
-		(px.Constraint == 0 || ix.Constraint == px.Constraint) && same(ix.Predicate, px.Predicate) && slices.Equal(ix.Include, t.NumsOf(parent, px.Include)) &&
+		same(ix.Predicate, px.Predicate) && slices.Equal(ix.Include, t.NumsOf(parent, px.Include)) &&
 		slices.EqualFunc(ix.Columns, px.Columns, func(c, p catalog.IndexColumn) bool {
 			return same(c.Expr, p.Expr) && c.OpClass == p.OpClass && c.Exclude == p.Exclude && c.Collation == p.Collation &&
 				(p.Num == 0 || t.NumsOf(parent, []catalog.AttNum{p.Num})[0] == c.Num)
