@@ -25,6 +25,8 @@
 //
 // TestWrites generates triggers, constraints and partitions, and makes each change in many forms (writes_test.go).
 //
+// TestSchemaChanges generates sequences of schema changes on populated tables, and also compares the dumps (schemachanges_test.go).
+//
 // TestSchedules generates routines and triggers, and runs the statements of several sessions step by step (schedules_test.go).
 //
 // # Recordings

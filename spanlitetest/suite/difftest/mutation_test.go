@@ -12,4 +12,5 @@ import (
 func TestMutations(t *testing.T) {
 	soak.RequireCaught(t, "TestPlans", invariant.DropUnmatchedRows)
 	soak.RequireCaught(t, "TestWrites", invariant.SkipMoveTriggers)
+	soak.RequireCaught(t, "TestSchemaChanges", invariant.SkipPartitionIndexes)
 }

@@ -26,6 +26,8 @@ type planScope struct {
 	columns [valueKinds][]string
 	// guards are the columns named ok.
 	guards []string
+	// padded are columns that an outer join may fill with NULL.
+	padded []string
 	// with are the WITH queries that have planColumns.
 	with  []planRelation
 	outer *planScope
@@ -212,6 +214,9 @@ func (g *planGenerator) where(s *planScope, depth int, conditions ...string) str
 	for range []int{0, 1, 1, 1, 2, 2, 3}[g.r.IntN(7)] {
 		conditions = append(conditions, g.predicate(s, depth))
 	}
+	if len(s.padded) > 0 && g.chance(25) {
+		conditions = append(conditions, g.pick(s.padded...)+" is null")
+	}
 	if len(conditions) == 0 {
 		return ""
 	}
@@ -302,6 +307,12 @@ func (g *planGenerator) from(s *planScope, n, depth int) string {
 			right += " / " + g.pick(own.guards...)
 		}
 		on := left + " = " + right
+		if join == "left join" || join == "full join" {
+			s.padded = append(s.padded, own.columns[vInt]...)
+		}
+		if join == "right join" || join == "full join" {
+			s.padded = append(s.padded, s.columns[vInt]...)
+		}
 		s.merge(own)
 		switch n := g.r.IntN(20); {
 		case n < 2:

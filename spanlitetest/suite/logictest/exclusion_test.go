@@ -70,7 +70,7 @@ func bookRooms(t *testing.T, typ, format string) {
 	}
 	require.NoError(t, g.Wait())
 	results, err := admin.Exec(ctx, `select count(*) from booking a join booking b on a.id < b.id and a.room = b.room and a.during && b.during;
-		select count(*) > 5 from booking`).ReadAll()
+		select count(*) > 5 from booking where room >= 0`).ReadAll()
 	require.NoError(t, err)
 	require.Equal(t, "0", string(results[0].Rows[0][0]))
 	require.Equal(t, "t", string(results[1].Rows[0][0]))

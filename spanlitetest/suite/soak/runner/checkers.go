@@ -44,6 +44,7 @@ var checkers = []checker{
 	{"queries", suite + "difftest", "TestRandom", 6},
 	{"plans", suite + "difftest", "TestPlans", 10},
 	{"writes", suite + "difftest", "TestWrites", 6},
+	{"schema-changes", suite + "difftest", "TestSchemaChanges", 6},
 	{"schedules", suite + "difftest", "TestSchedules", 6},
 	{"schedules-spills", suite + "difftest", "TestSchedulesWithSpills", 4},
 	{"schedules-cluster", suite + "difftest", "TestSchedulesOnCluster", 4},

@@ -1,0 +1,223 @@
+package difftest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
+)
+
+// A round has schemaSteps statements. It compares the rows after each rowsEvery of them, and the dumps after each dumpEvery.
+const schemaSteps, rowsEvery, dumpEvery = 150, 10, 75
+
+// TestSchemaChanges runs a random sequence of schema changes and writes on populated tables, partly in transactions with savepoints
+// and rollbacks (schemaforms_test.go). It compares the outcome of each statement, the rows of all relations, the rows that each
+// index finds, and the output of pg_dump. A round ends at its first difference, and prints the statements that led to it.
+func TestSchemaChanges(t *testing.T) {
+	soak.Rounds(t, 2, func(t *testing.T, seed uint64) {
+		r := &schemaRound{t: t, pair: newPair(t, fmt.Sprint("schema_changes_", seed)), generator: newGenerator(seed)}
+		for _, sql := range schemaSetUp {
+			require.NoError(t, r.step(r.expand(sql)), sql)
+		}
+		changed := 0
+		for i := 1; i <= schemaSteps; i++ {
+			if r.randomStep() == nil {
+				changed++
+			}
+			if i%rowsEvery == 0 {
+				r.compareRows()
+			}
+			if i%dumpEvery == 0 {
+				r.endBlock()
+				r.compareDumps()
+			}
+		}
+		soak.Count(t, changed, "schema changes and writes")
+	})
+}
+
+// schemaRound is the state of a round. PostgreSQL's catalog serves as its model of the schema.
+type schemaRound struct {
+	*pair
+	*generator
+	t *testing.T
+	// script has the statements so far, without those that have failed outside of a block.
+	script []string
+	// table is the table of the statement that is being generated.
+	table string
+}
+
+func (r *schemaRound) inBlock() bool { return r.postgres.conn.TxStatus() != 'I' }
+
+func (r *schemaRound) endBlock() {
+	if r.inBlock() {
+		_ = r.step(r.pick("commit", "commit", "rollback")) // a deferred constraint may fail
+	}
+}
+
+// randomStep runs a random statement, and returns its error. It leaves no block in the failed state.
+func (r *schemaRound) randomStep() error {
+	switch {
+	case !r.inBlock() && r.chance(8):
+		_ = r.step("begin; savepoint s")
+	case r.inBlock() && r.chance(15):
+		r.endBlock()
+	case r.inBlock() && r.chance(50):
+		_ = r.step(r.pick("savepoint s", "savepoint s", "savepoint s", "rollback to s"))
+	}
+	sql := noName
+	for strings.Contains(sql, noName) {
+		r.table = r.expand("<tables>")
+		sql = r.expand("<statement>")
+	}
+	err := r.step(sql)
+	if err != nil && r.inBlock() {
+		_ = r.step("rollback to s")
+	}
+	return err
+}
+
+// noName is the result of a symbol for which no object exists.
+const noName = "no_name"
+
+var (
+	schemaSymbol = regexp.MustCompile(`<([a-z]+)>`)
+	schemaChoice = regexp.MustCompile(`\{([^{}]*)\}`)
+)
+
+// expand replaces the choices and symbols in a form of schemaGrammar.
+func (r *schemaRound) expand(form string) string {
+	for schemaChoice.MatchString(form) {
+		form = schemaChoice.ReplaceAllStringFunc(form, func(s string) string { return r.pick(strings.Split(s[1:len(s)-1], "|")...) })
+	}
+	return schemaSymbol.ReplaceAllStringFunc(form, func(s string) string {
+		switch symbol := s[1 : len(s)-1]; {
+		case symbol == "t":
+			return r.table
+		case symbol == "new":
+			return r.name("n")
+		case symbol == "n":
+			return fmt.Sprint(r.r.IntN(60))
+		case schemaNames[symbol] == "":
+			return r.expand(r.pick(schemaGrammar[symbol]...))
+		default:
+			names := r.ask(strings.ReplaceAll(schemaNames[symbol], "$1", "to_regclass('"+r.table+"')") + " order by 1")
+			if len(names) == 0 {
+				return noName
+			}
+			return r.pick(names...)
+		}
+	})
+}
+
+// ask runs a query on PostgreSQL.
+func (r *schemaRound) ask(sql string) []string {
+	a := r.postgres.run(r.t.Context(), sql, simple)
+	require.NoError(r.t, a.err, sql)
+	return a.texts()
+}
+
+// step runs a statement on both servers, and returns the error on which they agree.
+func (r *schemaRound) step(sql string) error {
+	err := r.agree(sql)
+	if err == nil || r.inBlock() || sql == "commit" {
+		r.script = append(r.script, sql)
+	}
+	return err
+}
+
+// postgresFaults matches the errors with which PostgreSQL refuses valid statements: a new foreign key to a child of the table, and the
+// drop of a former partition's key once other tables inherit from it.
+var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint `)
+
+// agree is like step, but keeps the statement out of the script.
+func (r *schemaRound) agree(sql string) error {
+	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
+	defer cancel()
+	want := r.postgres.run(ctx, sql, simple)
+	if postgresFaults.MatchString(describeError(want.err)) {
+		return want.err
+	}
+	got := r.spanlite.run(ctx, sql, simple)
+	if !sameFailure(sql, want.err, got.err) {
+		r.requireSame(sql, outcomeOf(want), outcomeOf(got))
+	}
+	return want.err
+}
+
+func outcomeOf(a answer) []string {
+	return append([]string{describeError(a.err), a.tag}, slices.Sorted(slices.Values(a.texts()))...)
+}
+
+// severalActions matches an ALTER TABLE with more than one action.
+var severalActions = regexp.MustCompile(`^alter table .* , `)
+
+// sameFailure reports whether both servers have refused a statement alike. A random statement often has several faults, and the order
+// in which a server visits dependent objects, actions and rows decides which one it reports.
+func sameFailure(sql string, want, got error) bool {
+	var w, g *pgconn.PgError
+	if !errors.As(want, &w) || !errors.As(got, &g) {
+		return false
+	}
+	// PostgreSQL changes the definitions of all children before it reads rows. Spanlite completes one table after the other.
+	invalidRow := strings.HasPrefix(g.Code, "22") || strings.HasPrefix(g.Code, "23")
+	return w.Code == g.Code || invalidRow || severalActions.MatchString(sql) && !strings.HasPrefix(g.Code, "XX")
+}
+
+func (r *schemaRound) requireSame(what string, want, got []string) {
+	same := 0
+	for same < min(len(want), len(got)) && want[same] == got[same] {
+		same++
+	}
+	if same < max(len(want), len(got)) {
+		r.t.Fatalf("%s;\n-- differs after %d equal lines:\n%s\n       want %s\n        got %s\nthe statements before it:\n%s;",
+			what, same, clip(want[max(0, same-3):same]), clip(want[same:]), clip(got[same:]), strings.Join(r.script, ";\n"))
+	}
+}
+
+// compareRows reads each relation, and then each index. The latter query has the order and the predicate of the index.
+func (r *schemaRound) compareRows() {
+	queries := r.ask(`select format('select r::text from %s r', oid::regclass) from pg_class
+		where relnamespace = 'public'::regnamespace and relkind in ('r', 'p', 'v', 'm') order by 1`)
+	queries = append(queries, r.ask(`select format('set enable_seqscan = off; select r::text from %s r where (%s) is not null and %s order by %2$s',
+		indrelid::regclass, pg_get_indexdef(indexrelid, 1, true), coalesce(pg_get_expr(indpred, indrelid), 'true'))
+		from pg_index join pg_class c on c.oid = indrelid where relnamespace = 'public'::regnamespace order by 1`)...)
+	if r.inBlock() {
+		_ = r.step("savepoint s")
+	}
+	for _, sql := range slices.Compact(queries) {
+		if r.agree(sql) != nil && r.inBlock() {
+			_ = r.step("rollback to s")
+		}
+	}
+	_ = r.agree("reset enable_seqscan")
+}
+
+func (r *schemaRound) compareDumps() {
+	r.requireSame("pg_dump", dumpSchema(r.t, r.postgres.cfg), dumpSchema(r.t, r.spanlite.cfg))
+}
+
+// dumpSchema returns the lines that pg_dump prints for the schema of a database, without comments.
+func dumpSchema(t *testing.T, cfg *pgconn.Config) []string {
+	bin, err := FindPostgres()
+	if err != nil {
+		t.Skip(err)
+	}
+	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "pg_dump"), "--schema-only", "--restrict-key=k",
+		"-h", cfg.Host, "-p", fmt.Sprint(cfg.Port), "-U", cfg.User, cfg.Database)
+	cmd.Env = append(os.Environ(), "PGPASSWORD="+cfg.Password)
+	out, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	return slices.DeleteFunc(strings.Split(string(out), "\n"), func(line string) bool { return line == "" || strings.HasPrefix(line, "--") })
+}
