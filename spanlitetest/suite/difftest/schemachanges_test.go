@@ -4,16 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
 )
@@ -214,10 +218,37 @@ func dumpSchema(t *testing.T, cfg *pgconn.Config) []string {
 	if err != nil {
 		t.Skip(err)
 	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	var relayed errgroup.Group
+	relayed.Go(func() error { return relayOnce(t.Context(), l, cfg) })
 	cmd := exec.CommandContext(t.Context(), filepath.Join(bin, "pg_dump"), "--schema-only", "--restrict-key=k",
-		"-h", cfg.Host, "-p", fmt.Sprint(cfg.Port), "-U", cfg.User, cfg.Database)
+		fmt.Sprintf("postgres://%s@%s/%s?gssencmode=disable", cfg.User, l.Addr(), cfg.Database))
 	cmd.Env = append(os.Environ(), "PGPASSWORD="+cfg.Password)
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	require.NoError(t, errors.Join(err, l.Close(), relayed.Wait()), "%s", out)
 	return slices.DeleteFunc(strings.Split(string(out), "\n"), func(line string) bool { return line == "" || strings.HasPrefix(line, "--") })
+}
+
+// relayOnce connects one client to a server. The node of this process has no socket of its own.
+func relayOnce(ctx context.Context, l net.Listener, cfg *pgconn.Config) error {
+	from, err := l.Accept()
+	if err != nil {
+		return err
+	}
+	defer from.Close()
+	network, address := pgconn.NetworkAddress(cfg.Host, cfg.Port)
+	to, err := cfg.DialFunc(ctx, network, address)
+	if err != nil {
+		return err
+	}
+	var both sync.WaitGroup
+	for _, ends := range [][2]net.Conn{{to, from}, {from, to}} {
+		both.Go(func() {
+			_, _ = io.Copy(ends[0], ends[1]) // the client reports a broken connection
+			_ = ends[0].Close()
+		})
+	}
+	both.Wait()
+	return nil
 }
