@@ -49,6 +49,8 @@ type NodeState struct {
 	Leases   int `json:"leases"`
 	// Waiting says what a drain or a decommission waits for. It is empty if there is no obstacle.
 	Waiting string `json:"waiting,omitempty"`
+	// Warning says which guarantee ends with a decommission. Only the first call of the command sets it.
+	Warning string `json:"warning,omitempty"`
 }
 
 // drainCallTimeout limits one call of a drain. Callers repeat the call until the drain is complete.
@@ -144,7 +146,11 @@ func (a *admin) handleDecommission(ctx context.Context, req decommissionRequest)
 		}
 		auditAction(a.proc.auditLog(), "node decommission", id)
 	}
-	return a.continueDecommission(ctx, rec)
+	reply, err = a.continueDecommission(ctx, rec)
+	if !req.Begun {
+		reply.Warning = a.unsatisfiedPolicies()
+	}
+	return reply, err
 }
 
 // continueDecommission marks a node that is being decommissioned as decommissioned, if it has no replicas left.

@@ -289,3 +289,21 @@ func TestRestoreTemporaryType(t *testing.T) {
 	require.Equal(t, "[0]", restored.line("SELECT count(*) FROM pg_namespace WHERE nspname LIKE 'pg_temp%'"))
 	require.Error(t, restored.exec(ctx, fmt.Sprintf("RESTORE TABLE defaultdb.public.kept AS alone FROM '%s'", location)))
 }
+
+func TestBackupNamesWhatItOmits(t *testing.T) {
+	ctx, dir := t.Context(), t.TempDir()
+	feed, scheduled := t.TempDir(), t.TempDir()
+	c := connectTo(t, ctx, startNode(t, inMemory()))
+	for _, text := range []string{
+		"CREATE TABLE t (k int PRIMARY KEY)", "SELECT pg_create_logical_replication_slot('reader', 'pgoutput')",
+		"CREATE CHANGEFEED FOR t INTO '" + feed + "'", "CREATE SCHEDULE nightly FOR BACKUP INTO '" + scheduled + "' RECURRING '@yearly'", "BACKUP INTO '" + dir + "'",
+	} {
+		c.must(ctx, text)
+	}
+	loc, err := backup.Open(ctx, dir, nil, nil)
+	require.NoError(t, err)
+	defer loc.Close()
+	snapshot, err := loc.At(ctx, 0)
+	require.NoError(t, err)
+	require.Regexp(t, `^changefeed CREATE CHANGEFEED .*; schedule nightly: .*; replication slot reader$`, strings.Join(snapshot.Omitted(), "; "))
+}

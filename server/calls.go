@@ -152,7 +152,7 @@ func (c *cluster) registerCalls() {
 	calls := c.net.service
 	handle(calls, locks.CallProbe, c.prober.HandleProbe)
 	handle(calls, locks.CallVictim, c.prober.HandleVictim)
-	handle(calls, callNodeStatus, noRequest(c.Nodes))
+	handle(calls, callNodeStatus, noRequest(c.settledNodes))
 	handle(calls, callRangeList, noRequest(c.listRanges))
 	handle(calls, callWithdrawal, c.witnesses.handleWithdrawal)
 	handle(calls, callNodeRemoved, c.handleRemoved)

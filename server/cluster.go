@@ -23,6 +23,20 @@ const infoTimeout = 2 * time.Second
 
 var _ host.Cluster = (*gateway)(nil)
 
+// settledNodes is like Nodes, but first waits up to infoTimeout for the first heartbeat of each node that has just joined or started.
+func (c *cluster) settledNodes(ctx context.Context) ([]NodeInfo, error) {
+	unheard := func(s liveness.Status) bool {
+		return !s.Down && s.State != liveness.Decommissioned && (!s.Alive || s.StartedMicros == 0)
+	}
+	const pause = 20 * time.Millisecond
+	for waited := time.Duration(0); waited < infoTimeout && c.peers.Others(unheard) != nil; waited += pause {
+		if err := kv.Sleep(ctx, pause); err != nil {
+			return nil, err
+		}
+	}
+	return c.Nodes(ctx)
+}
+
 // Nodes returns all nodes, ordered by ID, as this node sees them.
 func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 	var list []NodeInfo

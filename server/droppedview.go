@@ -18,8 +18,9 @@ func (g *gateway) droppedTablesView() *catalog.Virtual {
 		if err != nil {
 			return err
 		}
+		site := g.catalog.Site() // a cluster lacks the last writes before the drops that it has seen as a standby
 		for _, t := range tables {
-			if !env.Catalog.Rights().Owns(env.Catalog.Path.Role, &t.Header) {
+			if site.At != 0 || t.Dropped <= site.Since || !env.Catalog.Rights().Owns(env.Catalog.Path.Role, &t.Header) {
 				continue
 			}
 			owner := catalog.NameOf(env.Catalog.ByID(t.OwnerID()))

@@ -46,7 +46,7 @@ func (g *gateway) readSchedules(ctx context.Context, w *doctor.Work) error {
 	schedules, err := g.backups.Schedules(ctx)
 	for _, s := range schedules {
 		fact := doctor.Schedule{
-			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive,
+			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive, Foreign: s.Foreign,
 			Last: timeOrZero(s.LastBackup), Next: timeOrZero(s.NextBackup), RestorableTo: timeOrZero(s.RestorableTo),
 			Began: timeOrZero(s.Began), Damage: damageFact(s.Checks.Damage),
 		}

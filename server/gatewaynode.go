@@ -127,13 +127,8 @@ func (g *gateway) newClientSession(ctx context.Context, args session.Args, clien
 	return g.sql.NewSession(ctx, args, client)
 }
 
-// allowance implements rpc.ServiceConfig.Allowance. The roster knows each node that has a ticket.
-func (nw *network) allowance(node keys.NodeID) int64 {
-	if nw.roster.Member(node).Gateway {
-		return max(nw.proc.cfg.SQLMemoryBytes/8, allowanceMin)
-	}
-	return 0
-}
+// isGateway implements rpc.ServiceConfig.Limited. The roster knows each node that has a ticket.
+func (nw *network) isGateway(node keys.NodeID) bool { return nw.roster.Member(node).Gateway }
 
 // keyBytesMax returns txn.Config.KeyBytesMax. The state engine keeps the bounds of its blocks and files in memory, outside of all accounts.
 func keyBytesMax(gateway bool) int {

@@ -39,7 +39,9 @@ func (g *gateway) jobWorkers() map[job.Kind]job.Worker {
 }
 
 func (g *gateway) changefeeds() *changefeed.Feeds {
-	return &changefeed.Feeds{DB: session.CatalogDB(g.db), Catalog: g.catalog, Buckets: g.proc.cfg.Buckets, Secrets: g.secrets}
+	return &changefeed.Feeds{
+		DB: session.CatalogDB(g.db), Catalog: g.catalog, Buckets: g.proc.cfg.Buckets, Secrets: g.secrets, Cluster: g.cluster.identity.Cluster.Family(),
+	}
 }
 
 func (g *gateway) newJobRunner() *job.Runner {
@@ -100,4 +102,24 @@ func (g *gateway) allJobs(ctx context.Context) ([]*job.Job, error) {
 	}
 	others, err := g.jobs.List(ctx)
 	return append(changes, others...), err
+}
+
+// omittedFromBackups implements backupjob.Service.Omitted. The descriptions of jobs have no secrets.
+func (g *gateway) omittedFromBackups(ctx context.Context) (list []string, err error) {
+	jobs, err := g.jobs.Unfinished(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, j := range jobs {
+		if j.Kind == job.Schedule || j.Kind == job.Changefeed {
+			list = append(list, j.Kind.String()+" "+j.Description)
+		}
+	}
+	slots, err := g.sql.Slots(ctx)
+	for _, s := range slots {
+		if !s.Temporary {
+			list = append(list, "replication slot "+s.Name)
+		}
+	}
+	return list, err
 }

@@ -51,8 +51,10 @@ const (
 	joinTokenPrefix = "sj1"
 	joinTokenLife   = time.Hour
 	joinSecretBytes = 16
-	// joinBytesMax is the maximum size of a request, in bytes. Replies have no limit, because their sender is authenticated.
+	// joinBytesMax is the maximum size of a request, in bytes.
 	joinBytesMax = 64 << 10
+	// joinReplyBytesMax is the maximum size of a reply. It has room for more than 100,000 revoked certificates.
+	joinReplyBytesMax = 16 << 20
 	// nodeCertLife is the lifetime of a node's certificate.
 	nodeCertLife = 365 * 24 * time.Hour
 )
@@ -301,8 +303,15 @@ func fetchCertificate(ctx context.Context, addr string, pin []byte, req joinCert
 	if err := json.NewEncoder(conn).Encode(req); err != nil {
 		return nil, err
 	}
+	return readJoinReply(conn)
+}
+
+func readJoinReply(r io.Reader) (*joinCertReply, error) {
 	var reply joinCertReply
-	if err := json.NewDecoder(conn).Decode(&reply); err != nil {
+	limited := &io.LimitedReader{R: r, N: joinReplyBytesMax}
+	if err := json.NewDecoder(limited).Decode(&reply); err != nil && limited.N == 0 {
+		return nil, fmt.Errorf("the reply is larger than %d bytes", joinReplyBytesMax)
+	} else if err != nil {
 		return nil, err
 	}
 	if reply.Error != "" {

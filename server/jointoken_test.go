@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
+	"strings"
 	"testing"
 	"time"
 
@@ -29,4 +30,9 @@ func TestJoinTokenEnds(t *testing.T) {
 	now = now.Add(joinTokenLife + time.Second)
 	require.False(t, j.take(second))
 	require.Empty(t, j.unused)
+}
+
+func TestJoinReplyIsLimited(t *testing.T) {
+	_, err := readJoinReply(strings.NewReader(`{"ca": "` + strings.Repeat("A", joinReplyBytesMax) + `"}`))
+	require.ErrorContains(t, err, "the reply is larger")
 }

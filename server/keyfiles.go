@@ -77,11 +77,22 @@ func (c *cluster) openSecrets() (*secret.Keyring, error) {
 	if _, err := ring.Merge(nil); err != nil {
 		return nil, err
 	}
-	handle(c.net.service, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) { return ring.Merge(theirs) })
-	handle(c.net.service, callSecretExport, func(context.Context, none) ([]secret.Key, error) {
-		auditAction(p.auditLog(), "encryption export-secrets", "cluster")
-		return ring.Merge(nil)
+	// reveal returns all keys. The audit log gets a line unless the caller has shown that it has them already.
+	reveal := func(action string, theirs []secret.Key) ([]secret.Key, error) {
+		all, err := ring.Merge(theirs)
+		if err != nil || !slices.ContainsFunc(all, func(k secret.Key) bool { return !slices.Contains(theirs, k) }) {
+			return all, err
+		}
+		if err := p.errStarting(); err != nil && p.cfg.AuditLog != "" { // the audit log is not open yet
+			return nil, err
+		}
+		auditAction(p.auditLog(), action, "cluster")
+		return all, nil
+	}
+	handle(c.net.service, callSecretKeys, func(_ context.Context, theirs []secret.Key) ([]secret.Key, error) {
+		return reveal("fetch secrets", theirs)
 	})
+	handle(c.net.service, callSecretExport, func(context.Context, none) ([]secret.Key, error) { return reveal("encryption export-secrets", nil) })
 	p.spawn(func(ctx context.Context) {
 		for {
 			if _, err := ring.Share(ctx); err != nil {

@@ -59,7 +59,8 @@ func openNetwork(p *process, d *disk) *network {
 	nw.stranger = anonymousDialer(p.cfg.Network, clientCreds)
 	nw.roster = roster.New(roster.Config{FS: p.folder.fs, Dir: p.folder.dir, Join: p.sockets.joinAddrs(), Send: nw.stranger.CallAddr, Met: p.upper.met, Log: p.log})
 	nw.service = rpc.NewService(rpc.ServiceConfig{
-		Clock: d.clock, Ticket: nw.roster.NodeTicket, Codec: nw.scans.Codec(), Allowance: nw.allowance, Starting: p.errStarting,
+		Clock: d.clock, Ticket: nw.roster.NodeTicket, Codec: nw.scans.Codec(), Starting: p.errStarting,
+		Limited: nw.isGateway, AllowanceBytes: 2 * max(p.cfg.SQLMemoryBytes/8, allowanceMin),
 	})
 	nw.registerCalls()
 	nw.transport = transport.NewGRPC(transport.GRPCConfig{

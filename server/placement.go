@@ -152,6 +152,42 @@ func (c *cluster) checkDecommission(id keys.StoreID) error {
 	return err
 }
 
+// unsatisfiedPolicies describes some policies that the nodes that stay cannot satisfy, or returns "".
+func (c *cluster) unsatisfiedPolicies() string {
+	const shownMax = 5
+	g := c.proc.upper.gateway.Load()
+	if g == nil {
+		return ""
+	}
+	s := g.catalog.Snapshot()
+	ps := validPlacements(s.ByID)
+	cfg, stores := c.placementInput()
+	system, seen := storedPolicy(ps.OfID(catalog.ClusterSettings)), map[change.Placement]bool{{}: true}
+	var found []string
+	check := func(p change.Placement, whose func() string) {
+		if seen[p] || len(found) == shownMax {
+			return
+		}
+		seen[p] = true
+		if err := placement.CheckPolicy(cfg, stores, storedPolicy(p), system); err != nil {
+			found = append(found, fmt.Sprintf("%s (%v)", whose(), err))
+		}
+	}
+	check(ps.OfID(catalog.ClusterSettings), func() string { return "the cluster" })
+	for d := range s.All {
+		if t, ok := d.(*catalog.Table); ok {
+			check(ps.Of(t), func() string {
+				return fmt.Sprintf("table %q in database %q", t.Name, catalog.NameOf(s.ByID(t.Database)))
+			})
+		}
+	}
+	if found == nil {
+		return ""
+	}
+	return "the remaining nodes cannot satisfy the placement policy of " + strings.Join(found, ", or of ") +
+		"; add a node, or take the decommission back with 'spanlite node recommission'"
+}
+
 // placementInput returns the configuration of placement and the stores, as this node sees them.
 func (c *cluster) placementInput() (placement.Config, []placement.Store) {
 	cfg := placement.Config{TimeUntilDead: c.proc.cfg.TimeUntilStoreDead}

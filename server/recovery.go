@@ -75,25 +75,32 @@ func (c *cluster) handleSurvey(context.Context, none) (sv survey, err error) {
 // a quorum of the old ranges, and serve obsolete data.
 func (c *cluster) watchForRecovery(ctx context.Context) {
 	for {
-		for _, s := range c.registry.DataNodes() {
-			if s.Alive || s.State == liveness.Decommissioned {
-				continue
-			}
-			last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, c.net.stranger.CallAddr, s.Addr, callRecoveryLast, none{})
-			switch {
-			case err != nil || last.Plan.Fork != nil || !slices.Contains(last.Plan.From, c.identity.Cluster):
-			case c.proc.cfg.Gateway:
-				c.proc.end(ErrRestart)
-				return
-			case slices.Contains(last.Plan.Lost, c.identity.Node):
-				c.proc.end(errLost)
-				return
-			}
+		if err := c.checkRecovered(ctx); err != nil {
+			c.proc.end(err)
+			return
 		}
 		if kv.Sleep(ctx, tick.Until(lostCheckInterval)) != nil {
 			return
 		}
 	}
+}
+
+// checkRecovered asks the silent nodes once. It returns the error with which this node must end if they have been recovered without it.
+func (c *cluster) checkRecovered(ctx context.Context) error {
+	for _, s := range c.registry.DataNodes() {
+		if s.Alive || s.State == liveness.Decommissioned {
+			continue
+		}
+		last, err := peer.CallWithin[store.Recovery](ctx, peer.Timeout, c.net.stranger.CallAddr, s.Addr, callRecoveryLast, none{})
+		switch {
+		case err != nil || last.Plan.Fork != nil || !slices.Contains(last.Plan.From, c.identity.Cluster):
+		case c.proc.cfg.Gateway:
+			return ErrRestart
+		case slices.Contains(last.Plan.Lost, c.identity.Node):
+			return errLost
+		}
+	}
+	return nil
 }
 
 // Recovery is a plan for the recovery from a lost quorum.

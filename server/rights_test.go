@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql/secret"
 )
 
 // TestSessionsFollowRoles changes the roles of open sessions.
@@ -181,8 +183,15 @@ func TestAuditLog(t *testing.T) {
 	require.NoError(t, c.c.Close(ctx))
 	admin := n.Admin()
 	defer admin.Close()
+	_, err = n.gateway.secrets.Seal(ctx, secret.Changefeed, "creates the first key")
+	require.NoError(t, err)
 	_, err = admin.ExportSecrets(ctx, t.TempDir())
 	require.NoError(t, err)
+	var known []secret.Key
+	for range 2 { // the second call reveals nothing
+		known, err = adminCall[[]secret.Key](ctx, admin, callSecretKeys, known)
+		require.NoError(t, err)
+	}
 	for range 2 { // the CLI repeats the call
 		_, err = n.admin.handleDrain(ctx, nodeRequest{})
 		require.NoError(t, err)
@@ -213,7 +222,7 @@ func TestAuditLog(t *testing.T) {
 		`statement:ALTER ROLE eve set app.url TO "s3://key:********"`, "commit:[16]",
 		"statement:CREATE TABLE e AS execute p; SELECT 's3://key:********' a", "commit:[17]",
 		"set role:eve", "statement refused:drop table b", "statement refused:do ?", "login refused:",
-		"admin action:cluster", "admin action:n1",
+		"admin action:cluster", "admin action:cluster", "admin action:n1",
 	}, got)
 }
 

@@ -213,6 +213,10 @@ func (c *cluster) joinCluster(ctx context.Context) error {
 		if errors.Is(err, liveness.ErrDecommissioned) {
 			return err
 		}
+		// The advice below is wrong for a node that is ending, or that the others have given up.
+		if err := cmp.Or(c.checkRecovered(ctx), ctx.Err()); err != nil {
+			return err
+		}
 		remedy := "start the other nodes"
 		if slices.ContainsFunc(c.registry.Nodes(), c.net.roster.Unfound) {
 			remedy = "this node has a new address, so start the other nodes and name them in --join"

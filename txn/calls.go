@@ -75,7 +75,7 @@ func (t *Txn) Resume(s Snapshot) Depth {
 
 // takesSnapshots reports whether each query has its own timestamp.
 func (t *Txn) takesSnapshots() bool {
-	return t.meta.Isolation == kv.ReadCommitted && t.opts.AsOf.IsZero()
+	return t.meta.Isolation == kv.ReadCommitted && (t.opts.AsOf.IsZero() || t.opts.AsOfMoves)
 }
 
 // beginTimestamp makes ts the active timestamp, without any reads.

@@ -103,9 +103,12 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 }
 
 // Advance moves the snapshot to the present time if all earlier reads are still valid at that time. Callers use it to see data
-// that was committed after the snapshot, such as the rows that a COPY has written outside of the transaction.
+// that was committed after the snapshot, such as the rows that a COPY has written outside of the transaction. With Options.AsOf, it fails.
 func (t *Txn) Advance(ctx context.Context) error {
 	now := t.db.cfg.Clock.Now()
+	if !t.opts.AsOf.IsZero() {
+		return &kv.RetryError{Reason: kv.RetrySerializable}
+	}
 	if t.meta.Isolation == kv.ReadCommitted {
 		t.maybePushEntry()
 		t.setReadTS(now)

@@ -44,6 +44,8 @@ type Options struct {
 	Temporary *temporary.Store
 
 	delegate delegateOptions
+	// AsOfMoves means that SetAsOf may give each query another timestamp. At READ COMMITTED, a suspended query then keeps its own.
+	AsOfMoves bool
 }
 
 // reserveBytes is the maximum size of the write buffer beyond the memory that Options.Reserve has granted. So a small transaction

@@ -278,6 +278,13 @@ func restore(ctx context.Context, cfg server.Config, loc *backup.Location, at hl
 	}
 	fmt.Printf("%s holds %d rows as of %s; start it with: spanlite start --store=%s\n", cfg.StoreDir, rows, timeText(snapshot.Time), cfg.StoreDir)
 	fmt.Fprint(os.Stderr, notRestored)
+	if omitted := snapshot.Omitted(); omitted != nil {
+		fmt.Fprintln(os.Stderr, "At its last backup, the old cluster had:")
+		for _, thing := range omitted {
+			quoted := strconv.Quote(thing) // users choose parts of the text
+			fmt.Fprintln(os.Stderr, " ", quoted[1:len(quoted)-1])
+		}
+	}
 	return nil
 }
 

@@ -24,8 +24,8 @@ func newDebugCheck(a *admin) *cobra.Command {
 		Short: "Verify all replicas, definitions, constraints and indexes",
 		Long: `Compare the replicas of all ranges, and read the definitions of all objects. Verify the rows
 of each table against its foreign keys, unique, exclusion, check and not-null constraints,
-partition bounds and indexes. The command takes no locks, and its output may contain keys
-of rows.
+domains, partition bounds and indexes. The command takes no locks, and its output may
+contain keys of rows.
 
 It reads all data, so give a large cluster a longer --timeout. For the state of the cluster,
 see 'spanlite doctor', which reads no data.`,

@@ -130,6 +130,9 @@ type container struct {
 	Env       []struct{ Name, Value string }
 	Readiness probe `yaml:"readinessProbe"`
 	Liveness  probe `yaml:"livenessProbe"`
+	Lifecycle struct {
+		PreStop struct{ Exec struct{ Command []string } } `yaml:"preStop"`
+	}
 }
 
 type probe struct {
@@ -201,6 +204,15 @@ func TestChartRefuses(t *testing.T) {
 	require.Contains(t, objects, "Certificate/spanlite")
 	require.Contains(t, objects, "PrometheusRule/spanlite")
 	require.Equal(t, repositoryOnce().read("deploy/grafana/spanlite.json"), objects["ConfigMap/spanlite-dashboard"].Data["spanlite.json"])
+}
+
+func TestChartAsksBeforeStop(t *testing.T) {
+	hook := func(values string) []string {
+		return manifests(t, "tls.secretName=a,"+values)["StatefulSet/spanlite"].container().Lifecycle.PreStop.Exec.Command
+	}
+	require.Equal(t, []string{"spanlite", "node", "may-stop", "--wait", "--timeout=120s"}, hook("replicas=3"))
+	require.Empty(t, hook("replicas=1"), "the only node is always needed")
+	require.Empty(t, hook("stopWaitSeconds=0"))
 }
 
 // TestReleaseIsNamed checks the files that repeat the number of the release.

@@ -80,6 +80,9 @@ Exit codes: 0 done; 1 failed; 2 wrong usage; 3 a difference or an obstacle was f
 		if errors.Is(err, migrate.ErrDiffers) {
 			return exitDiffers
 		}
+		if _, ok := errors.AsType[migrate.ConfigError](err); ok {
+			return usageError{err}
+		}
 		if err != nil && ctx.Err() != nil {
 			return fmt.Errorf("interrupted; run the same command again to continue: %w", err)
 		}

@@ -27,11 +27,15 @@ func newNode() *cobra.Command {
 func nodeTable(nodes []server.NodeInfo) *table {
 	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "start", "started", "version"}}
 	for _, n := range nodes {
+		started := ""
+		if n.Started.Unix() > 0 { // the time comes with the first heartbeat
+			started = n.Started.Local().Format(time.DateTime)
+		}
 		t.rows = append(t.rows, []string{
 			n.Node.String(), strconv.FormatBool(n.Live), n.State, n.Addr, n.SQLAddr, n.Locality,
 			strconv.Itoa(int(n.Ranges)), strconv.Itoa(int(n.Leases)), strconv.FormatFloat(n.Load, 'f', 1, 64),
 			strconv.FormatInt(n.Used, 10), strconv.FormatInt(n.Available, 10),
-			strconv.FormatUint(n.Start, 10), n.Started.Local().Format(time.DateTime), n.Version,
+			strconv.FormatUint(n.Start, 10), started, n.Version,
 		})
 	}
 	return t
@@ -171,6 +175,9 @@ func decommission(ctx context.Context, c *server.AdminClient, node uint32) error
 		s, err := call(ctx, node)
 		if err != nil {
 			return err
+		}
+		if s.Warning != "" {
+			warn(s.Warning)
 		}
 		if s.Replicas == 0 && s.State == "decommissioned" {
 			fmt.Printf("%s is decommissioned and can be stopped\n", s.Node)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -28,10 +29,10 @@ func (t *table) print(w io.Writer, format string) error {
 		t.printAligned(w)
 		return nil
 	case "json":
-		out := make([]map[string]string, len(t.rows))
+		out, names := make([]map[string]string, len(t.rows)), distinctNames(t.columns)
 		for i, r := range t.rows {
 			out[i] = map[string]string{}
-			for c, name := range t.columns {
+			for c, name := range names {
 				out[i][name] = r[c]
 			}
 		}
@@ -40,6 +41,21 @@ func (t *table) print(w io.Writer, format string) error {
 		return enc.Encode(out)
 	}
 	return usageError{fmt.Errorf("unknown --format %q: want table or json", format)}
+}
+
+// distinctNames gives each repeated name a suffix, such as id_2, that no other column has.
+func distinctNames(columns []string) []string {
+	names, seen := slices.Clone(columns), map[string]int{}
+	for i, name := range columns {
+		if seen[name]++; seen[name] == 1 {
+			continue
+		}
+		for slices.Contains(names, fmt.Sprint(name, "_", seen[name])) {
+			seen[name]++
+		}
+		names[i] = fmt.Sprint(name, "_", seen[name])
+	}
+	return names
 }
 
 // printAligned writes the table as psql does, without borders.

@@ -19,7 +19,36 @@ import (
 type Allowance struct {
 	// bytes is the size of requests, and also of results. A larger batch takes all of it.
 	bytes                    int64
-	requests, results, reads *semaphore.Weighted
+	requests, results, reads room
+}
+
+// room is the semaphore of an Allowance, followed by those of the Allowances of which it is a part. All have at least the size of the first.
+type room []*semaphore.Weighted
+
+func (r room) acquire(ctx context.Context, n int64) error {
+	for i, s := range r {
+		if err := s.Acquire(ctx, n); err != nil {
+			r[:i].release(n)
+			return err
+		}
+	}
+	return nil
+}
+
+func (r room) tryAcquire(n int64) bool {
+	for i, s := range r {
+		if !s.TryAcquire(n) {
+			r[:i].release(n)
+			return false
+		}
+	}
+	return true
+}
+
+func (r room) release(n int64) {
+	for _, s := range r {
+		s.Release(n)
+	}
 }
 
 const (
@@ -35,7 +64,15 @@ var errNoRoom = errors.New("the requests of this node use too much memory on the
 
 // NewAllowance returns an Allowance with the given room for requests, and as much for results.
 func NewAllowance(bytes int64) *Allowance {
-	return &Allowance{bytes, semaphore.NewWeighted(bytes), semaphore.NewWeighted(bytes), semaphore.NewWeighted(max(bytes/readBytes, 2))}
+	return new(Allowance).within(bytes)
+}
+
+// Half returns a new Allowance of half the size, whose batches also use a. So a limits the sum for all senders, and no sender can fill it.
+func (a *Allowance) Half() *Allowance { return a.within(a.bytes / 2) }
+
+func (a *Allowance) within(bytes int64) *Allowance {
+	part := func(whole room, n int64) room { return append(room{semaphore.NewWeighted(n)}, whole...) }
+	return &Allowance{bytes, part(a.requests, bytes), part(a.results, bytes), part(a.reads, max(bytes/readBytes, 2))}
 }
 
 // Claim is the part of an Allowance that a batch uses. Replicas find it in the context of the batch, and may use it concurrently.
@@ -62,7 +99,7 @@ func (c *Claim) Admit(n int64) error {
 	if c == nil || n <= max(smallBytes, c.request) {
 		return nil
 	}
-	if n = min(n, c.a.bytes); !c.a.requests.TryAcquire(n - c.request) {
+	if n = min(n, c.a.bytes); !c.a.requests.tryAcquire(n - c.request) {
 		return &kv.UnavailableError{Cause: errNoRoom}
 	}
 	c.request = n
@@ -78,7 +115,7 @@ func (c *Claim) AwaitRoom(ctx context.Context) bool {
 	c.releaseResults()
 	ctx, cancel := context.WithTimeout(ctx, roomWait)
 	defer cancel()
-	if c.a.results.Acquire(ctx, n) != nil {
+	if c.a.results.acquire(ctx, n) != nil {
 		return false
 	}
 	c.held = n
@@ -89,13 +126,13 @@ func (c *Claim) AwaitRoom(ctx context.Context) bool {
 func (c *Claim) Release() {
 	if c != nil {
 		c.releaseResults()
-		c.a.requests.Release(c.request)
+		c.a.requests.release(c.request)
 		c.request = 0
 	}
 }
 
 func (c *Claim) releaseResults() {
-	c.a.results.Release(c.held)
+	c.a.results.release(c.held)
 	c.held, c.used, c.missed = 0, 0, 0
 }
 
@@ -105,7 +142,7 @@ func (c *Claim) keep(n int64) bool {
 	defer c.mu.Unlock()
 	used := c.used + min(n, c.a.bytes)
 	if used > max(smallBytes, c.held) {
-		if !c.a.results.TryAcquire(used - c.held) {
+		if !c.a.results.tryAcquire(used - c.held) {
 			c.missed += n
 			return false
 		}
@@ -136,10 +173,10 @@ func returnsRows(b *kv.Batch) bool {
 
 // read evaluates b, whose Rows were empty when it arrived. The caller may hold latches, because read waits only for other evaluations.
 func (c *Claim) read(ctx context.Context, b *kv.Batch, evaluate func() error) error {
-	if err := c.a.reads.Acquire(ctx, 1); err != nil {
+	if err := c.a.reads.acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer c.a.reads.Release(1)
+	defer c.a.reads.release(1)
 	err := evaluate()
 	if err == nil && !c.keep(resultBytes(b)) {
 		err = &kv.UnavailableError{RangeID: b.RangeID, Cause: errNoRoom}

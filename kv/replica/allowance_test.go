@@ -42,5 +42,23 @@ func TestAllowance(t *testing.T) {
 
 	first.Release()
 	second.Release()
-	require.True(t, a.requests.TryAcquire(all) && a.results.TryAcquire(all) && a.reads.TryAcquire(2))
+	require.True(t, a.requests.tryAcquire(all) && a.results.tryAcquire(all) && a.reads.tryAcquire(2))
+}
+
+func TestAllowanceLimitsTheSum(t *testing.T) {
+	const half = 100 << 10
+	all := NewAllowance(2 * half)
+	var claims [3]*Claim
+	for i := range claims {
+		_, claims[i] = all.Half().NewClaim(t.Context())
+	}
+	for _, c := range claims[:2] {
+		require.NoError(t, c.Admit(10*half), "no sender takes more than its half")
+		require.True(t, c.keep(10*half))
+	}
+	require.ErrorIs(t, claims[2].Admit(half), errNoRoom)
+	require.False(t, claims[2].keep(half))
+	claims[0].Release()
+	require.NoError(t, claims[2].Admit(half), "the refusal has kept no room")
+	require.True(t, claims[2].AwaitRoom(t.Context()))
 }

@@ -117,7 +117,7 @@ type DialerMetrics struct {
 	Requests      atomic.Uint64 `help:"Batches and parts of plans sent to other nodes."`
 	PagesAhead    atomic.Uint64 `help:"Pages of scans that were requested before their callers asked for them."`
 	Calls         atomic.Uint64 `help:"Calls to nodes, without batches and parts of plans."`
-	Streams       atomic.Uint64 `help:"Streams opened to other nodes."`
+	Streams       atomic.Uint64 `help:"Streams for batches opened to other nodes. Those of Raft do not count."`
 	BrokenStreams atomic.Uint64 `help:"Streams to other nodes that have failed."`
 }
 

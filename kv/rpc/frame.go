@@ -31,6 +31,7 @@ import (
 //	     7  next:    asks for the page after that of an earlier page or next record. arg as for a request,
 //	                 payload the id u64 of that record. An empty reply means failure.
 //	     8  exchange: a request for the Exchanger. The arg of its reply tells whether it was answered (exchange.go).
+//	     9  limited: a request that the sender forwards for a node whose memory is limited (relay.go)
 const (
 	frameVersion   = 1
 	frameHeaderLen = 12
@@ -44,6 +45,7 @@ const (
 	recordPage     = 6
 	recordNext     = 7
 	recordExchange = 8
+	recordLimited  = 9
 
 	// maxMessage limits the size of a gRPC message in either direction, in bytes.
 	maxMessage = 256 << 20

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/replica"
 )
 
 // This file forwards messages through other nodes. Two nodes can lose their connection while a third one can still reach both.
@@ -97,8 +98,17 @@ func (d *Dialer) Relay(ctx context.Context, payload []byte) ([]byte, error) {
 	return append(append(out, status), reply...), nil
 }
 
+// relayClaim is a key of contexts. Its value is the *replica.Claim of a message that a limited node asks this one to forward.
+type relayClaim struct{}
+
 func (d *Dialer) passOn(ctx context.Context, to keys.NodeID, class byte, payload []byte) (status byte, answer []byte) {
 	on, kind := Class(class), uint8(recordRequest)
+	if claim, ok := ctx.Value(relayClaim{}).(*replica.Claim); ok {
+		if claim.Admit(int64(len(payload))) != nil {
+			return notSent, nil
+		}
+		kind = recordLimited
+	}
 	switch class {
 	case relayCall:
 		on = ClassMeta

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/dist"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/replica"
 )
 
 // TestRelay checks messages from n1 to n3, which n1 can no longer reach. n2 forwards them as long as it can reach n3. If it
@@ -69,4 +70,32 @@ func TestRelayIsDown(t *testing.T) {
 		se, ok := errors.AsType[*dist.SendError](p.d.Send(t.Context(), 3, get("x")))
 		return ok && !se.Sent
 	}, 20*time.Second, time.Millisecond)
+}
+
+// TestRelayIsLimited fills the room for forwarded requests, on the forwarding node and on the target.
+func TestRelayIsLimited(t *testing.T) {
+	const small, large = 1 << 20, 1 << 30
+	for _, room := range []struct{ via, target int64 }{{small, large}, {large, small}} {
+		third := newPair(t)
+		third.echo.id.Node = 3
+		p := newPair(t, func(c *Config) {
+			c.Silent = func(n keys.NodeID) bool { return n == 3 }
+			c.Nodes = func() []keys.NodeID { return []keys.NodeID{1, 2, 3} }
+		})
+		p.svc.cfg.Limited = func(keys.NodeID) bool { return true }
+		p.svc.forwarded, third.svc.forwarded = replica.NewAllowance(room.via), replica.NewAllowance(room.target)
+		p.svc.Handle(CallRelay, third.d.Relay)
+		put := func(key string) *kv.Batch {
+			return &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: keys.Key(key), Value: make([]byte, small)}}}
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		done := make(chan error, 1)
+		go func() { done <- p.d.Send(ctx, 3, put("wait")) }()
+		<-third.echo.waiting
+		require.Error(t, p.d.Send(ctx, 3, put("x")), room)
+		require.NoError(t, p.d.Send(ctx, 3, get("x")), "small requests need no room")
+		cancel()
+		<-done
+		require.Eventually(t, func() bool { return p.d.Send(t.Context(), 3, put("x")) == nil }, 20*time.Second, time.Millisecond)
+	}
 }

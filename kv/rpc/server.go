@@ -39,8 +39,10 @@ type ServiceConfig struct {
 	// MaxInFlight limits the requests of one stream that are executed at the same time. Further requests are refused. Default
 	// 8192, because requests that wait for a lock count too. Batches and exchanges are counted separately.
 	MaxInFlight int
-	// Allowance returns the size of the replica.Allowance for a stream of a node, or 0 if it has no limit. It may be nil.
-	Allowance func(keys.NodeID) int64
+	// Limited reports whether the memory for the requests of a node is limited. It may be nil.
+	Limited func(keys.NodeID) bool
+	// AllowanceBytes is the size of the replica.Allowance that all limited nodes share. Each of their streams can use half of it.
+	AllowanceBytes int64
 	// Starting returns the error for calls without a handler while more handlers will be registered, and nil afterwards. It may be nil.
 	Starting func() error
 }
@@ -53,6 +55,8 @@ type Service struct {
 	// exchanger is nil while exchanges are refused. exchanging counts its running calls.
 	exchanger  atomic.Pointer[Exchanger]
 	exchanging sync.WaitGroup
+	// allowance is that of all limited nodes. forwarded is its part for the messages that travel through a third node, which may be this one.
+	allowance, forwarded *replica.Allowance
 
 	mu       sync.RWMutex
 	handlers map[string]Handler
@@ -77,10 +81,12 @@ type Handler func(ctx context.Context, payload []byte) ([]byte, error)
 // NewService returns a Service. The caller adds it to a gRPC server with Register.
 func NewService(cfg ServiceConfig) *Service {
 	cfg.MaxInFlight = cmp.Or(cfg.MaxInFlight, 8192)
-	s := &Service{cfg: cfg, streams: make(map[*serverStream]struct{})}
-	s.handlers = s.builtinCalls()
+	s := &Service{cfg: cfg, streams: make(map[*serverStream]struct{}), allowance: replica.NewAllowance(cfg.AllowanceBytes)}
+	s.handlers, s.forwarded = s.builtinCalls(), s.allowance.Half()
 	return s
 }
+
+func (s *Service) limited(node keys.NodeID) bool { return s.cfg.Limited != nil && s.cfg.Limited(node) }
 
 // SetStore sets the store that executes requests. With nil, requests fail with ErrNotReady again.
 func (s *Service) SetStore(b Backend) {
@@ -253,6 +259,11 @@ func (s *Service) call(ctx context.Context, in *message) (*message, error) {
 	s.mu.RLock()
 	h := s.handlers[name]
 	s.mu.RUnlock()
+	if name == CallRelay && s.limited(callerOf(ctx).node) {
+		_, claim := s.forwarded.NewClaim(ctx)
+		defer claim.Release()
+		ctx = context.WithValue(ctx, relayClaim{}, claim)
+	}
 	var out []byte
 	if h != nil {
 		out, err = h(ctx, payload)
@@ -290,10 +301,8 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
 	}
-	if s.cfg.Allowance != nil {
-		if n := s.cfg.Allowance(from.node); n > 0 {
-			ss.allowance = replica.NewAllowance(n)
-		}
+	if s.limited(from.node) {
+		ss.allowance = s.allowance.Half()
 	}
 	// The client waits for the header before it sends requests.
 	if err := g.SendHeader(nil); err != nil {
@@ -326,11 +335,11 @@ func (s *Service) batches(g grpc.ServerStream) error {
 			return err
 		}
 		err := readFrame(m.b, s.cfg.Clock.Receive, func(r record) error {
-			if ss.allowance != nil && cap(m.b) > max(2*len(r.payload), pooledBytesMin) {
+			if (ss.allowance != nil || r.kind == recordLimited) && cap(m.b) > max(2*len(r.payload), pooledBytesMin) {
 				r.payload = bytes.Clone(r.payload) // a request that waits must not keep the frame
 			}
 			switch r.kind {
-			case recordRequest, recordExchange:
+			case recordRequest, recordLimited, recordExchange:
 				ss.request(ctx, &wg, task{record: r})
 			case recordPage, recordNext:
 				ss.request(ctx, &wg, task{record: r, link: ss.links.add(r)})

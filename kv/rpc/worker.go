@@ -113,13 +113,16 @@ func (ss *serverStream) work(ctx context.Context, w *worker) {
 
 // serveBatch executes and answers a request.
 func (ss *serverStream) serveBatch(ctx context.Context, w *worker, r task) {
-	defer w.claim.Release()
-	b := &w.batch
-	rows, err := ss.execute(ctx, r, b, w.claim)
-	if w.claim.Missed(err) {
+	b, claim := &w.batch, w.claim
+	if r.kind == recordLimited {
+		ctx, claim = ss.s.forwarded.NewClaim(ctx)
+	}
+	defer claim.Release()
+	rows, err := ss.execute(ctx, r, b, claim)
+	if claim.Missed(err) {
 		dropFilters(b)
-		if w.claim.AwaitRoom(ctx) {
-			rows, err = ss.execute(ctx, r, b, w.claim)
+		if claim.AwaitRoom(ctx) {
+			rows, err = ss.execute(ctx, r, b, claim)
 		}
 	}
 	dropFilters(b)

@@ -29,6 +29,8 @@ type Manifest struct {
 	Files []File      `json:"files"`
 	// Final means that no layer may continue this full one. This layer omits a prepared transaction that can commit at or before UpTo.
 	Final bool `json:"final,omitempty"`
+	// Omitted describes the schedules, change feeds and replication slots that the cluster had. No layer contains them. Archive layers lack this list.
+	Omitted []string `json:"omitted,omitempty"`
 }
 
 // File describes a file of records. The files of a layer may overlap.

@@ -44,6 +44,16 @@ type Snapshot struct {
 	runsMax int
 }
 
+// Omitted returns Manifest.Omitted of the last backup before the moment.
+func (s *Snapshot) Omitted() (list []string) {
+	for _, m := range s.layers {
+		if m.Kind != Archive {
+			list = m.Omitted
+		}
+	}
+	return list
+}
+
 // Bytes returns the size of the files of the snapshot.
 func (s *Snapshot) Bytes() (total int64) {
 	for _, m := range s.layers {

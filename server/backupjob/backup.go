@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/priority"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
@@ -60,6 +61,8 @@ type Service struct {
 	// Rehearse restores a snapshot as a new cluster in a temporary folder, checks this cluster, and deletes it. It returns the number of
 	// restored rows.
 	Rehearse func(context.Context, *backup.Snapshot) (rows int64, err error)
+	// Omitted returns backup.Manifest.Omitted. It may be nil.
+	Omitted func(context.Context) ([]string, error)
 	// Buckets opens locations in S3. It may be nil.
 	Buckets objectstore.Buckets
 	Log     *slog.Logger
@@ -100,7 +103,27 @@ func (b *Service) Sees(ctx context.Context, p Place) (bool, error) {
 
 // mayBeSeenLater reports whether err means that no live node sees a folder, while a node that is down may have it.
 func (b *Service) mayBeSeenLater(err error) bool {
-	return errors.Is(err, errUnseen) && len(b.Peers.Live())+1 < len(b.Peers.Registry.Nodes())
+	return errors.Is(err, errUnseen) &&
+		b.Peers.Others(func(s liveness.Status) bool { return !s.Alive && !s.Gateway && s.State != liveness.Decommissioned }) != nil
+}
+
+// seenBy returns another live node with data that can open a location, or 0.
+func (b *Service) seenBy(ctx context.Context, p Place) keys.NodeID {
+	for _, other := range b.Peers.LiveWithData() {
+		if sees, _ := peer.CallWithin[bool](ctx, peer.Timeout, b.Peers.Send, other, CallSees, p); sees {
+			return other
+		}
+	}
+	return 0
+}
+
+// checkReach returns an error if no node could run a job for a location that this node has opened. A gateway node runs no jobs.
+func (b *Service) checkReach(ctx context.Context, p Place) error {
+	if own, _ := b.Peers.Registry.Node(b.Peers.Self); !own.Gateway || !objectstore.IsFolder(p.URL) || b.seenBy(ctx, p) != 0 {
+		return nil
+	}
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "no node with data sees the folder %s of this gateway node", p.URL).
+		WithHint("Use a shared folder or a bucket, or connect to a node with data.")
 }
 
 // backupAttemptsMax is the number of failed attempts after which a single backup fails. A schedule never gives up.
@@ -153,11 +176,8 @@ func (b *Service) findForJob(ctx context.Context, run *job.Run, p Place) (*backu
 	if err == nil || !objectstore.IsFolder(p.URL) {
 		return loc, err
 	}
-	for _, other := range b.Peers.LiveWithData() {
-		sees, _ := peer.CallWithin[bool](ctx, peer.Timeout, b.Peers.Send, other, CallSees, p)
-		if sees {
-			return nil, run.HandOver(ctx, other)
-		}
+	if other := b.seenBy(ctx, p); other != 0 {
+		return nil, run.HandOver(ctx, other)
 	}
 	return nil, err
 }
@@ -253,6 +273,9 @@ func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64,
 		return 0, err
 	}
 	defer loc.Close()
+	if err := b.checkReach(ctx, place); err != nil {
+		return 0, err
+	}
 	layer := backup.Layer{Kind: backup.Full}
 	if req.Incremental {
 		layers, err := loc.Layers(ctx)

@@ -65,6 +65,11 @@ func (b *Service) WriteLayer(
 	}
 	var stuck []kv.TxnMeta
 	var err error
+	if layer.Kind != backup.Archive && b.Omitted != nil {
+		if m.Omitted, err = b.Omitted(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if layer.Kind == backup.Full {
 		if stuck, err = b.awaitPrepared(ctx, layer.UpTo, mayOmit); err != nil {
 			return nil, err

@@ -9,7 +9,9 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
 	"github.com/spanlite/spanlite/sql/utility"
@@ -39,6 +41,23 @@ func TestExportNeedsSameFolder(t *testing.T) {
 		reply, err := b.ExportForPeer(ctx, req)
 		require.Equal(t, req.Place.URL == dir, err == nil && len(reply.Files) > 0, "%v", err)
 	}
+}
+
+// TestGatewayNeedsSharedFolder starts jobs on a gateway node, with a folder that the only node with data does not see.
+func TestGatewayNeedsSharedFolder(t *testing.T) {
+	ctx, b, answer := t.Context(), newService(t), "false"
+	registry, err := liveness.NewRegistry(liveness.Config{Self: 2, Clock: b.Clock, StoreAlive: func(s keys.StoreID) bool { return s == 1 }})
+	require.NoError(t, err)
+	registry.Seed([]liveness.Record{{Node: 1, Store: 1}, {Node: 2, Store: 2, Gateway: true}, {Node: 3, Store: 3, Gateway: true}})
+	b.Peers = &peer.Set{Self: 2, Registry: registry, Send: func(context.Context, keys.NodeID, string, []byte) ([]byte, error) { return []byte(answer), nil }}
+	folder := utility.BackupTarget{URL: t.TempDir()}
+	_, err = b.Start(ctx, utility.BackupRequest{BackupTarget: folder})
+	require.ErrorContains(t, err, "no node with data sees the folder")
+	_, _, _, err = b.StartRestore(ctx, utility.RestoreRequest{BackupTarget: folder})
+	require.ErrorContains(t, err, "no node with data sees the folder")
+	require.False(t, b.mayBeSeenLater(errUnseen), "a gateway node that is down would not run the job")
+	answer = "true"
+	require.NoError(t, b.checkReach(ctx, Place{BackupTarget: folder}))
 }
 
 func TestPlanExport(t *testing.T) {

@@ -33,6 +33,9 @@ func (b *Service) StartRestore(ctx context.Context, req utility.RestoreRequest) 
 		return 0, 0, "", err
 	}
 	defer loc.Close()
+	if err := b.checkReach(ctx, place); err != nil {
+		return 0, 0, "", err
+	}
 	snapshot, gap, err := Choose(ctx, loc, req.At, req.AllowGap)
 	if e, ok := errors.AsType[*backup.GapError](err); ok && e.From != 0 {
 		return 0, 0, "", sqlstate.New(sqlstate.DataCorrupted, "%v", err).

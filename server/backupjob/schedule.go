@@ -167,6 +167,9 @@ func (b *Service) startSchedule(ctx context.Context, s ScheduleJob) error {
 		return err
 	}
 	defer loc.Close()
+	if err := b.checkReach(ctx, place); err != nil {
+		return err
+	}
 	for _, other := range others {
 		if other.locationID == place.ID { // each would apply its retention to the backups of the other
 			return sqlstate.New(sqlstate.ObjectInUse, "schedule %q already writes to %s", other.Name, loc)
@@ -210,6 +213,8 @@ type ScheduleInfo struct {
 	Job       uint64 `json:"job"`
 	Status    string `json:"status"`
 	Encrypted bool   `json:"encrypted"`
+	// Foreign is the result of job.Runner.Foreign.
+	Foreign bool `json:"-"`
 	// LastBackup and NextBackup are the times of backups, and RestorableTo is the last moment that can be restored. All are 0 until
 	// the first backup is complete.
 	LastBackup   hlc.Timestamp `json:"last_backup"`
@@ -240,7 +245,7 @@ func (b *Service) Schedules(ctx context.Context) (list []ScheduleInfo, err error
 		info := ScheduleInfo{
 			BackupSchedule: s.BackupSchedule, Job: j.ID, Status: j.Status.String(), Encrypted: len(s.Key) > 0,
 			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: cmp.Or(j.Error, p.Failure), locationID: s.LocationID,
-			Began: p.Began(), Checks: p.Checks,
+			Began: p.Began(), Checks: p.Checks, Foreign: b.Jobs.Foreign(j),
 		}
 		info.BackupTarget, info.Creator = utility.BackupTarget{URL: objectstore.Redact(s.URL)}, j.Creator
 		if next, _, err := s.Due(p); err == nil && p.Backup != 0 {

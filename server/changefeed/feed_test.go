@@ -97,6 +97,9 @@ func files(t *testing.T, url string) (all []byte) {
 	days, err := store.List(t.Context(), "")
 	require.NoError(t, err)
 	for _, day := range days {
+		if day == "CLUSTER" {
+			continue
+		}
 		names, err := store.List(t.Context(), day)
 		require.NoError(t, err)
 		for _, name := range names {

@@ -24,6 +24,8 @@ type Feeds struct {
 	// Buckets opens sinks in S3. It may be nil.
 	Buckets objectstore.Buckets
 	Secrets *secret.Keyring
+	// Cluster identifies the cluster. It changes with a fork or a restore, but not with a recovery.
+	Cluster string
 }
 
 // task is the payload of a job, in JSON. Sink and AuthHeader are secret, so they are stored in sealed form.

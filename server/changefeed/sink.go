@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
+	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -42,7 +44,7 @@ func (f *Feeds) openSink(t *task, attempt string) (sink, error) {
 	if e, ok := errors.AsType[*objectstore.URLError](err); ok {
 		return nil, fmt.Errorf("%s (a webhook begins with https:// or http://)", e.Reason)
 	}
-	return &files{store, attempt}, err
+	return &files{store: store, attempt: attempt, cluster: f.Cluster}, err
 }
 
 // redact returns the URL of a sink without secrets.
@@ -59,24 +61,60 @@ func redact(location string) string {
 //	<timestamp>.RESOLVED
 //
 // A hyphen sorts before a dot. So a resolved timestamp sorts after all files that are needed to reach it.
+//
+// The file ownerName at the top names the cluster that has written first. A fork has the URLs of its original, but other rows and timestamps.
 type files struct {
-	store   objectstore.Store
-	attempt string
+	store            objectstore.Store
+	attempt, cluster string
+	// claimed means that the file ownerName names this cluster.
+	claimed bool
+}
+
+const ownerName = "CLUSTER"
+
+// checkOwner returns an error if the place belongs to another cluster.
+func (f *files) checkOwner(ctx context.Context) error {
+	text, err := f.store.Get(ctx, ownerName)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	if f.claimed = strings.TrimSpace(string(text)) == f.cluster; !f.claimed {
+		return errors.New("it has the change feed of another cluster; choose a new folder")
+	}
+	return nil
+}
+
+// put writes a file, unless the place belongs to another cluster.
+func (f *files) put(ctx context.Context, name string, data []byte) (err error) {
+	if !f.claimed {
+		if err = f.checkOwner(ctx); err == nil && !f.claimed {
+			err = f.store.Put(ctx, ownerName, []byte(f.cluster+"\n"))
+		}
+		if f.claimed = err == nil; err != nil {
+			return err
+		}
+	}
+	return f.store.Put(ctx, name, data)
 }
 
 // fileBytes is the size at which a file ends.
 const fileBytes = 4 << 20
 
-// probe checks that the place can be written, and has no files but those of feeds.
+// probe checks that the place can be written, and has no files but those of the feeds of this cluster.
 func (f *files) probe(ctx context.Context) error {
 	names, err := f.store.List(ctx, "")
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if _, err := time.Parse(time.DateOnly+"/", name); err != nil && name != "lost+found/" && name != probeName {
+		if _, err := time.Parse(time.DateOnly+"/", name); err != nil && name != "lost+found/" && name != probeName && name != ownerName {
 			return fmt.Errorf("it has other content, such as %q", name)
 		}
+	}
+	if err := f.checkOwner(ctx); err != nil {
+		return err
 	}
 	if err := f.store.Put(ctx, probeName, nil); err != nil {
 		return err
@@ -90,11 +128,11 @@ const probeName = "PROBE"
 func (f *files) batchBytes() int { return fileBytes }
 
 func (f *files) send(ctx context.Context, b *batch) error {
-	return f.store.Put(ctx, fmt.Sprintf("%s-%s-%010d.ndjson", filePrefix(b.first), f.attempt, b.number), b.lines)
+	return f.put(ctx, fmt.Sprintf("%s-%s-%010d.ndjson", filePrefix(b.first), f.attempt, b.number), b.lines)
 }
 
 func (f *files) resolve(ctx context.Context, ts hlc.Timestamp) error {
-	return f.store.Put(ctx, filePrefix(ts)+".RESOLVED", append(resolvedMessage(ts), '\n'))
+	return f.put(ctx, filePrefix(ts)+".RESOLVED", append(resolvedMessage(ts), '\n'))
 }
 
 func (f *files) close() { f.store.Close() }

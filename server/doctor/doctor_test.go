@@ -77,6 +77,8 @@ func TestExamine(t *testing.T) {
 			f.n(3).State, f.n(4).Addr, f.n(1).Vitals.UnderReplicated = Decommissioning, f.n(3).Addr, Condition{1, time.Hour}
 		}, `warning ranges-under-replicated 0: 1 range has had too few replicas for 60 minutes.
 			notice decommission 3: n3 is being decommissioned.`},
+		{"schedule of a fork", 3, func(f *Facts) { f.Work.Schedules[0].Paused, f.Work.Schedules[0].Foreign = true, true },
+			"warning backup-copied 0: The backup schedule of job 7 is a copy from another cluster, and makes no backups."},
 		{"node that is behind", 3, func(f *Facts) { f.n(3).Behind = 2 },
 			"warning replicas-behind 3: n3 is still catching up in 2 ranges, so the stop of another node can pause writes."},
 		{"other cluster", 3, func(f *Facts) { f.Strangers = []Stranger{{1, "a:1", false}, {2, "a:1", false}} },
@@ -89,7 +91,7 @@ func TestExamine(t *testing.T) {
 		{"quorum was just lost", 3, func(f *Facts) { f.kill(2, 3); f.n(3).Down, f.n(3).Silent = false, 2*time.Second },
 			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
 			warning node-down 2: n2 has been down for 12 seconds.
-			notice unchecked 3: n3 has not answered in time, so it was not checked.`},
+			warning unchecked 3: n3 has not answered in time, so it was not checked.`},
 		{"unavailable ranges", 5, func(f *Facts) { f.kill(5); f.n(1).Vitals.Unavailable, f.Stranded = 2, 1 },
 			`critical ranges-unavailable 0: 3 ranges are unavailable, because n5 does not answer.
 			warning node-down 5: n5 has been down for 12 seconds.`},
@@ -181,7 +183,7 @@ func TestExamine(t *testing.T) {
 			f.n(1).Vitals.Unprotected, f.n(2).Vitals.Unprotected = []string{"[::]:7432"}, []string{"203.0.113.5:7432"}
 		}, "warning insecure 0: n1 and n2 listen with --insecure on a public address or on all addresses, so anybody who reaches it can change all data."},
 		{"missing facts", 3, func(f *Facts) { f.n(2).Vitals, f.Work = nil, nil },
-			`notice unchecked 2: n2 has not answered in time, so it was not checked.
+			`warning unchecked 2: n2 has not answered in time, so it was not checked.
 			notice unchecked 0: Backups, jobs and transactions could not be read in time, so they were not checked.`},
 
 		{"first backup runs", 1, func(f *Facts) { f.Work.Schedules[0] = Schedule{Job: 7, Archive: time.Second} }, ""},

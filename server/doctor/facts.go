@@ -174,6 +174,8 @@ type Reader struct {
 type Schedule struct {
 	Job             uint64
 	Paused, Failing bool
+	// Foreign means that the schedule is a copy from another cluster, whose location it cannot use.
+	Foreign bool
 	// Last and Next are the times of backups, and RestorableTo is the last moment that can be restored. All are zero until the first
 	// backup is complete.
 	Last, Next, RestorableTo time.Time

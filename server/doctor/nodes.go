@@ -301,8 +301,8 @@ func checkMissingFacts(e *exam) {
 			e.report(Notice, "node-starting", n.ID, "%s is starting and serves no clients yet.", n.ID).
 				remedy("journalctl --unit=spanlite --lines=20").hint("The log %s says what the node waits for.", n.place())
 		case n.Vitals == nil && !n.Down && !n.Impaired && !n.DiskFailed:
-			e.report(Notice, "unchecked", n.ID, "%s has not answered in time, so it was not checked.", n.ID).
-				remedy("spanlite doctor").hint("Try again in some seconds.")
+			e.report(Warning, "unchecked", n.ID, "%s has not answered in time, so it was not checked.", n.ID).
+				remedy("spanlite doctor").hint("It may have just stopped. Try again in some seconds.")
 		}
 	}
 	if e.Work == nil && len(e.lostVoters()) == 0 {

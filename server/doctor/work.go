@@ -60,10 +60,13 @@ func checkSchedules(e *exam) {
 			s.Archive > 0 && !s.RestorableTo.IsZero() && e.Now.Sub(s.RestorableTo) > s.Archive+lateMin ||
 			!s.Began.IsZero() && e.Now.Sub(s.Began) > lateMax
 		switch {
+		case s.Foreign:
+			e.report(Warning, "backup-copied", 0, "The backup schedule of job %d is a copy from another cluster, and makes no backups.", s.Job).
+				statement("CANCEL JOB %d", s.Job).hint("This leaves the backups of the other cluster alone. Then create a schedule with a new location.")
 		case s.Paused:
 			e.report(Warning, "backup-stale", 0, "The backup schedule of job %d is paused, and %s.", s.Job, restorable).
 				statement("RESUME JOB %d", s.Job).
-				hint("A paused schedule also keeps old versions of rows, which fill the disks. After --fork, drop it instead, and use a new location.")
+				hint("A paused schedule also keeps old versions of rows, which fill the disks.")
 		case s.Failing:
 			e.report(Warning, "backup-failing", 0, "The backup schedule of job %d fails, and %s.", s.Job, restorable).
 				remedy("spanlite backup schedule list").hint("The command shows the error. The schedule retries by itself.")

@@ -34,6 +34,17 @@ func TestAdvance(t *testing.T) {
 	})
 }
 
+func TestAdvanceEndsSleep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, db := start(t, 0)
+		time.AfterFunc(time.Second, func() { c.Advance(month) })
+		began := time.Now()
+		_, err := db.Exec("SELECT pg_sleep(60)")
+		require.NoError(t, err)
+		require.Less(t, time.Since(began), 2*time.Second)
+	})
+}
+
 func TestAdvanceDuringFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, db := start(t, 0)

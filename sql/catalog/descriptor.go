@@ -282,12 +282,27 @@ type Role struct {
 	ValidUntilZero bool  `d:"15"`
 	// Lockouts counts the statements that may have ended the role's right to log in. Log-ins to the console do not outlast them.
 	Lockouts uint32 `d:"16"`
+	// Creators is the chain of roles that have created each other and then this one, without superusers. It has at most the first
+	// CreatorsMax. The roles may no longer exist. Limits for each role use it, because a role with CREATEROLE can act as many roles.
+	Creators []ID `d:"17"`
 	// MemberOf are the roles of which this one is a direct member.
 	MemberOf []Membership `d:"12"`
 	// Settings are set by ALTER ROLE ... SET.
 	Settings []Param `d:"13"`
 	// DatabaseSettings are set by ALTER ROLE ... IN DATABASE ... SET.
 	DatabaseSettings []DatabaseSettings `d:"14"`
+}
+
+// CreatorsMax limits Role.Creators.
+const CreatorsMax = 3
+
+// Descent returns the Creators of the roles that r creates.
+func (r *Role) Descent() []ID {
+	if r.Superuser {
+		return nil
+	}
+	chain := append(slices.Clone(r.Creators), r.ID)
+	return chain[:min(len(chain), CreatorsMax)]
 }
 
 // Expiry returns the time of VALID UNTIL, which may be infinite. ok is false if the role has none.

@@ -28,7 +28,8 @@ const StaleAgeMax = time.Minute
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	s.Txn.Reading = s.Txn.Reading || p.ReadsTables()
 	if s.Txn.onStandby {
-		if s.IsFirst() && !s.Txn.KV.Used() && len(s.Active) == 0 { // p may be newer than the transaction
+		first := s.IsFirst() && !s.Txn.KV.Used() // p may be newer than the transaction
+		if (first || s.Txn.Isolation == kv.ReadCommitted) && len(s.Active) == 0 {
 			s.MaybeReadStandby()
 		}
 		return nil

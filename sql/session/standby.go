@@ -9,7 +9,7 @@ import (
 )
 
 // This file has the rules for sessions in a standby cluster and on a fenced primary (server/standby/DESIGN.md). A transaction of a
-// standby reads at one timestamp. In contrast to AS OF SYSTEM TIME, it uses the node's catalog and its cached plans.
+// standby reads at one timestamp, or at READ COMMITTED at one for each statement. In contrast to AS OF SYSTEM TIME, it uses the node's catalog and its cached plans.
 
 // InRecovery reports whether the cluster refuses all writes, or did so when the transaction began.
 func (s *State) InRecovery() bool { return s.Txn.onStandby || s.Node.Catalog.Site().ReadOnly }
@@ -18,7 +18,8 @@ func (s *State) defaultReadOnly() bool {
 	return s.Vars.DefaultReadOnly || s.Node.Catalog.Site().ReadOnly
 }
 
-// MaybeReadStandby moves the open transaction of a standby to the last complete moment. The client must not have received rows.
+// MaybeReadStandby moves the open transaction of a standby to the last complete moment. Above READ COMMITTED, the client must not have
+// received rows.
 func (s *State) MaybeReadStandby() {
 	site := s.Node.Catalog.Site()
 	if s.Txn.AsOf != 0 || site.At == 0 && !s.Txn.onStandby {

@@ -85,7 +85,9 @@ type Txn struct {
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
 	onStandby bool
-	Numbers   TxnNumbers
+	// generation is that of the node's catalog when the transaction began.
+	generation uint64
+	Numbers    TxnNumbers
 }
 
 // TxnNumbers is what a transaction has told its client about the numbers of transactions.
@@ -186,6 +188,7 @@ func (s *State) openTxn() {
 		KeepsPremises: true,
 		NoJointCommit: !s.FastPaths(),
 		AsOf:          s.Txn.AsOf,
+		AsOfMoves:     s.Txn.AsOf == 0, // on a standby
 		AnyReplica:    s.Txn.AnyReplica,
 		Reserve:       s.reserveWrites,
 		Temporary:     s.Temp.store,
@@ -203,6 +206,7 @@ func (s *State) openTxn() {
 
 // attachCatalog gives a new KV transaction its catalog and its journal.
 func (s *State) attachCatalog() {
+	s.Txn.generation = s.Node.Catalog.Generation()
 	s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
 	s.Txn.Catalog.Locks.Waits, s.Txn.Catalog.Locks.Time = s.Node.Waits, s.Node.Time
 	s.TxnCatalog.Store(s.Txn.Catalog)
@@ -304,7 +308,18 @@ func (s *State) AwaitCatalogLease() (deadline hlc.Timestamp, err error) {
 	if deadline, err = s.Node.Catalog.Await(s.Ctx); err != nil {
 		return 0, err
 	}
-	return deadline, s.Txn.Catalog.Check()
+	if err = s.Txn.Catalog.Check(); err != nil && s.needsNoLease() {
+		err = nil
+	}
+	return deadline, err
+}
+
+// needsNoLease reports whether an interruption of the lease cannot have affected the transaction: it has neither tables nor writes, and no
+// definition has changed. A statement such as SELECT pg_sleep(3600) would otherwise run again.
+func (s *State) needsNoLease() bool {
+	t := &s.Txn
+	return t.generation == s.Node.Catalog.Generation() && !t.KV.HasWrites() && !t.Catalog.HasChanges() &&
+		len(t.Catalog.Locks.AppendUses(nil)) == 0 && len(t.Catalog.Locks.TableLocks()) == 0
 }
 
 // NoTransactionBlock returns the error for a command that needs a transaction block.

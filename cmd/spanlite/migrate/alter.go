@@ -2,9 +2,9 @@ package migrate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -57,10 +57,7 @@ var lockFreeStatement = regexp.MustCompile(`(?is)^\s*ALTER\s+(SCHEMA|TYPE)\b.*\b
 // execute runs Config.Statement on both sides. The leader's transaction stays open meanwhile. Its locks keep further changes of the
 // tables out of the stream, so the follower runs the statement after all rows of the old form, and before all rows of the new one.
 func (m *migration) execute(ctx context.Context) error {
-	if !definitionStatement.MatchString(m.Statement) {
-		return errors.New("--execute takes one statement that begins with ALTER, CREATE, DROP, COMMENT, GRANT or REVOKE")
-	}
-	if err := inTurn(ctx, m.reconcile, m.findTables, m.recheckStrangers, m.awaitCopy, m.catchUp); err != nil {
+	if err := inTurn(ctx, m.reconcile, m.findTables, m.recheckStrangers, m.awaitCopy, m.catchUp, m.chooseHash); err != nil {
 		return err
 	}
 	defaults, _, err := m.source.defaults(ctx)
@@ -86,6 +83,9 @@ func (m *migration) execute(ctx context.Context) error {
 			err = fmt.Errorf("the rows would get other values in %s on each side; add the column without its default, then set the default, and update the rows", column)
 		}
 	}
+	if err == nil {
+		err = m.compareRewritten(ctx, leader, follower)
+	}
 	if err != nil {
 		return fmt.Errorf("no side has been changed: %w", err)
 	}
@@ -101,6 +101,38 @@ func (m *migration) execute(ctx context.Context) error {
 	m.out.line("Both sides have run the statement.")
 	m.SkipChecksums = true
 	return follower.exec(ctx, forget(factHalfDone))
+}
+
+// compareRewritten returns an error if the statement has given a streamed table other rows on each side, as a volatile USING clause does.
+// Both sessions have run the statement, and have not committed. PostgreSQL gives a table a new file if the statement computes new rows.
+func (m *migration) compareRewritten(ctx context.Context, sides ...*session) error {
+	const files = `SELECT n.nspname, c.relname, (SELECT string_agg(quote_ident(attname), ', ' ORDER BY attnum) FROM pg_attribute
+		  WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated <> 'v'), c.oid, c.relfilenode
+		FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind = 'r' AND ` + ofApplication
+	before, err := m.source.pairs(ctx, "SELECT oid, relfilenode FROM pg_class WHERE relkind = 'r'")
+	if err != nil {
+		return err
+	}
+	after, err := sides[slices.IndexFunc(sides, func(s *session) bool { return s.name == postgresName })].query(ctx, files)
+	if err != nil {
+		return err
+	}
+	var queries []string
+	for _, r := range after {
+		t := table{name: quote.Qualified(r[0], r[1]), stored: r[2]}
+		if before[r[3]] != r[4] && slices.ContainsFunc(m.streamed, func(s table) bool { return s.name == t.name }) {
+			queries = append(queries, m.checksumQuery(t))
+		}
+	}
+	want, err := sides[0].read(ctx, queries...)
+	if err != nil {
+		return err
+	}
+	got, err := sides[1].read(ctx, queries...)
+	if names := differing(want, got); err == nil && len(names) > 0 {
+		return fmt.Errorf("the rows would get other values in %s on each side; add a column instead, and update the rows", some(names))
+	}
+	return err
 }
 
 // explainHalfDone follows compareDefinitions. It says if an earlier execute may have changed only the follower.

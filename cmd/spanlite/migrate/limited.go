@@ -76,7 +76,7 @@ var limitedChecks = []sourceCheck{
 	{note, "The provider's roles are copied without their attributes and settings, so that privileges can name them: %s. You can drop them after --finish.",
 		"SELECT r.oid::regrole FROM pg_roles r WHERE rolname NOT IN ('root', 'postgres') AND " + ofProvider},
 	{note, "The switch cannot end the sessions of %s. Their writes to tables fail until they connect again, so restart these clients after the switch. " +
-		"Stop them before it if they write large objects.",
+		"If the database has large objects, stop them before it.",
 		"SELECT r.oid::regrole FROM pg_roles r WHERE " + connected + " AND NOT (" + endable + " OR " + joinable + " OR " + ofProvider + ")"},
 	{note, "The role %s lacks pg_create_subscription. " + relayAdvice, "SELECT session_user WHERE NOT pg_has_role('pg_create_subscription', 'USAGE')"},
 }
@@ -214,6 +214,19 @@ func (s *session) cascading(ctx context.Context, tables []string, condition stri
 
 func errCascades(tables ...string) error {
 	return fmt.Errorf("the foreign keys of %s would change rows on PostgreSQL by ON DELETE; drop them, or get the rights of their owners", some(tables))
+}
+
+// checkSurvivors returns an error if the database has large objects, and sessions that the switch could not end. They began before the
+// database became read-only by default, and no trigger keeps them from writing large objects. The sessions of the provider do not count.
+func (m *migration) checkSurvivors(ctx context.Context) error {
+	if !m.leader.limited || m.Accept || len(m.carried["large object"]) == 0 {
+		return nil
+	}
+	roles, err := m.leader.column(ctx, "SELECT r.oid::regrole FROM pg_roles r WHERE "+connected+" AND NOT ("+endable+" OR "+joinable+" OR "+ofProvider+") ORDER BY 1")
+	if err != nil || roles == nil {
+		return err
+	}
+	return fmt.Errorf("the sessions of %s cannot be ended, and could still write large objects; stop their clients, or add --accept if they write none", some(roles))
 }
 
 // objectsDigest sums up the result of objectChecksums.

@@ -50,6 +50,9 @@ type Config struct {
 // ErrDiffers is the result of a run that has printed a difference or an obstacle.
 var ErrDiffers = errors.New("the sides differ")
 
+// ConfigError is the result of a run whose Config is malformed. The run has not connected.
+type ConfigError struct{ error }
+
 // migration is the state of one run. One goroutine uses it.
 type migration struct {
 	Config
@@ -82,10 +85,13 @@ func Run(ctx context.Context, action Action, cfg Config) (err error) {
 	m := &migration{Config: cfg, action: action, out: &output{w: cfg.Out, terminal: cfg.Terminal, shown: time.Now()}}
 	defer m.out.clear()
 	if m.source, err = newSide(postgresName, cfg.Source); err != nil {
-		return err
+		return ConfigError{err}
 	}
 	if m.target, err = newSide(spanliteName, cfg.Target); err != nil {
-		return err
+		return ConfigError{err}
+	}
+	if action == Execute && !definitionStatement.MatchString(cfg.Statement) {
+		return ConfigError{errors.New("--execute takes one statement that begins with ALTER, CREATE, DROP, COMMENT, GRANT or REVOKE")}
 	}
 	defer m.source.close()
 	defer m.target.close()

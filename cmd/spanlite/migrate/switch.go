@@ -181,7 +181,7 @@ func (m *migration) pause(ctx context.Context) error {
 	defer cancel()
 	fence := func(ctx context.Context) error { return m.leader.moveFence(ctx, closed) }
 	// The last step is for a session that was logging in at the moment of the fence, and has the old default.
-	err := inTurn(ctx, fence, m.leader.awaitWriters, m.handOver, m.restoreForeignKeys, m.leader.endSessions)
+	err := inTurn(ctx, fence, m.leader.awaitWriters, m.handOver, m.restoreForeignKeys, m.leader.endSessions, m.checkSurvivors)
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -42,6 +42,8 @@ gateway:
 
 # A stop takes at most drain-wait, drain-timeout (15 s) and another 20 s.
 terminationGracePeriodSeconds: 60
+# Before its stop, a node with data waits at most this long until all ranges stay available without it. 0 turns this off.
+stopWaitSeconds: 120
 
 # One of these two is required.
 tls:

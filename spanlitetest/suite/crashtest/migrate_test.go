@@ -575,6 +575,8 @@ func TestMigrateExecute(t *testing.T) {
 	for _, domain := range []string{"moment", "nested"} {
 		m.run("--execute=ALTER TABLE a ADD t "+domain, 1, "the rows would get other values")
 	}
+	m.run("--execute=ALTER TABLE a ALTER k TYPE int USING random() * 1e9", 1, "no side has been changed: the rows would get other values in public.a")
+	m.run("--execute=ALTER TABLE a ALTER k TYPE int USING k + 1", 0)
 	for _, change := range []string{"a ADD n one", "a ALTER k TYPE text", "a RENAME TO c", "b RENAME TO a"} {
 		m.run("--execute=ALTER TABLE "+change, 0)
 	}

@@ -156,6 +156,14 @@ func TestMigrateBeyondRights(t *testing.T) {
 			INSERT INTO child VALUES (1); GRANT ALL ON parent, child TO admin`)
 	}
 	do(provider, "ALTER EXTENSION citext ADD TABLE parent; ALTER EXTENSION citext ADD TABLE child")
+	m.run("--accept", 0)
+	do(provider, "CREATE USER stranger PASSWORD 'secret'")
+	do(m.target, "CREATE USER stranger PASSWORD 'secret'")
+	do(m.source, "DO $$BEGIN PERFORM lo_create(6); END$$")
+	stranger, err := pgconn.Connect(t.Context(), strings.Replace(provider, "root:", "stranger:", 1))
+	require.NoError(t, err)
+	defer stranger.Close(t.Context())
+	m.run("--switch --max-pause=1m", 1, "the application stays on PostgreSQL: the sessions of stranger cannot be ended")
 	m.run("--accept --switch --max-pause=1m", 0)
 	require.Equal(t, "7\n", answer(m.source, "BEGIN READ WRITE; SELECT lo_from_bytea(7, 'late'); COMMIT"))
 	for _, action := range []string{"", "--return"} {

@@ -179,3 +179,29 @@ func TestGatewayNodeKeepsItsWork(t *testing.T) {
 		eventually(t, func() bool { return !exists() })
 	})
 }
+
+// TestStatusOfNewNode asks for the nodes as soon as a further one has started.
+func TestStatusOfNewNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.New(t, cluster.Options{})
+		c.Kill(3)
+		c.Wipe(3)
+		var start errgroup.Group
+		start.Go(func() error { return c.Restart(t.Context(), 3) })
+		require.NoError(t, Admin(c, 1, func(a *server.AdminClient) error {
+			for {
+				nodes, err := a.Nodes(t.Context())
+				if err != nil {
+					return err
+				}
+				if n := nodes[len(nodes)-1]; n.Node > 3 {
+					require.True(t, n.Live)
+					require.Positive(t, n.Started.Unix())
+					return nil
+				}
+				time.Sleep(time.Millisecond)
+			}
+		}))
+		require.NoError(t, start.Wait())
+	})
+}

@@ -279,7 +279,8 @@ func TestFork(t *testing.T) {
 		c := withRow(t, cluster.Options{})
 		s := connect(t, c, 1)
 		exec(t, s, "CREATE SCHEDULE main FOR BACKUP INTO '"+t.TempDir()+"' RECURRING '@yearly' FULL BACKUP '@yearly' WITH (archive = '2s')")
-		exec(t, s, "CREATE CHANGEFEED FOR t INTO 'file://"+t.TempDir()+"'")
+		feed := "CREATE CHANGEFEED FOR t INTO 'file://" + t.TempDir() + "'"
+		exec(t, s, feed)
 		const jobs = "SELECT status FROM spanlite_jobs WHERE kind IN ('schedule', 'changefeed') ORDER BY kind"
 		rows := 1
 		for count := 1; count <= 3; count++ {
@@ -301,6 +302,17 @@ func TestFork(t *testing.T) {
 			fork := connectCopy(t, c, nodes[0])
 			exec(t, fork, "INSERT INTO t VALUES (-1)")
 			require.Equal(t, [][]string{{"paused"}, {"paused"}}, exec(t, fork, jobs))
+
+			require.Contains(t, findings(t, nodes[0]), "backup-copied")
+
+			// No feed may write into the folder of the original.
+			_, refusal := fork.Exec(t.Context(), feed)
+			require.ErrorContains(t, refusal, "of another cluster")
+			exec(t, fork, "RESUME JOB "+exec(t, fork, "SELECT job FROM spanlite_jobs WHERE kind = 'changefeed'")[0][0])
+			exec(t, fork, "UPDATE t SET id = -2 WHERE id = -1")
+			eventually(t, func() bool {
+				return len(exec(t, fork, "SELECT 1 FROM spanlite_jobs WHERE error LIKE '%feed of another cluster%'")) == 1
+			})
 
 			// The schedule must not take over the location of the original.
 			exec(t, fork, "RESUME JOB "+exec(t, fork, "SELECT job FROM spanlite_jobs WHERE kind = 'schedule'")[0][0])

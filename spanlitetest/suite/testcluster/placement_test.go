@@ -197,9 +197,10 @@ func TestPolicyIsKept(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		require.Equal(t, before, exec(t, s, state))
 
-		exec(t, s, "ALTER TABLE five RESET (replicas)")
-		_, err = decommission(t, c, 1, 5)
+		exec(t, s, "ALTER TABLE five RESET (replicas); ALTER TABLE three SET (survive = 'region')")
+		left, err := decommission(t, c, 1, 5)
 		require.NoError(t, err)
+		require.Contains(t, left.Warning, `table "three" in database "defaultdb" (in the best placement, a majority of the replicas is in region=`)
 	})
 }
 

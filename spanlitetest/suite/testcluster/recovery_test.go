@@ -1,9 +1,11 @@
 package testcluster
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,12 +31,21 @@ type recovering struct {
 	t        *testing.T
 	admin    *server.AdminClient
 	starting sync.WaitGroup
+	advice   startAdvice
+}
+
+// startAdvice counts the lines of a log that advise to start the other nodes.
+type startAdvice struct{ atomic.Int32 }
+
+func (a *startAdvice) Write(line []byte) (int, error) {
+	a.Add(int32(bytes.Count(line, []byte("start the other nodes"))))
+	return len(line), nil
 }
 
 // startRecovering starts a cluster. The administrator is connected to the node via.
 func startRecovering(t *testing.T, nodes, via int) *recovering {
 	r := &recovering{t: t}
-	r.Cluster = cluster.Start(t, cluster.Options{Nodes: nodes, Fatal: func(node int, err error) {
+	r.Cluster = cluster.Start(t, cluster.Options{Nodes: nodes, Logger: slog.New(slog.NewTextHandler(&r.advice, nil)), Fatal: func(node int, err error) {
 		if !errors.Is(err, server.ErrRestart) {
 			t.Errorf("node %d: %v", node, err)
 		} else if err := r.Stop(node); err != nil {
@@ -104,6 +116,7 @@ func TestRecoverOneOfThree(t *testing.T) {
 		exec(t, s, "INSERT INTO t VALUES (3); CREATE TABLE u (id int)")
 		require.Equal(t, [][]string{{"1"}, {"2"}, {"3"}}, exec(t, s, "SELECT id FROM t ORDER BY id"))
 
+		r.advice.Store(0)
 		var lost sync.WaitGroup
 		for _, node := range []int{1, 3} {
 			lost.Go(func() {
@@ -113,6 +126,7 @@ func TestRecoverOneOfThree(t *testing.T) {
 			})
 		}
 		lost.Wait()
+		require.Zero(t, r.advice.Load())
 		r.Wipe(1)
 		r.Wipe(3)
 		restartAll(t, r.Cluster, 1, 3)

@@ -599,13 +599,14 @@ func TestStandbyForeignPast(t *testing.T) {
 			return "SELECT o FROM spanlite_txn_outcome('" + s.run("defaultdb", "INSERT INTO t VALUES (1) RETURNING spanlite_txn_id()")[0] + "') f (o)"
 		}
 		question := commit(a)
-		assert.Equal(t, []string{"forgotten"}, b.run("defaultdb", question))
+		b.catchUp()
+		assert.Equal(t, []string{"forgotten"}, b.run("defaultdb", question, "TABLE spanlite_dropped_tables"))
 		switchRoles(rand.New(rand.NewPCG(1, 1)), a, b, false)
 		assert.Equal(t, []string{"forgotten", "committed"}, b.run("defaultdb", question, commit(b)))
 		rows, err := b.try(t.Context(), 1, "defaultdb", "UNDROP TABLE dropped", "TABLE dropped")
 		assert.Equal(t, "55000", SQLState(err), "it never had the last row: %v, %v", rows, err)
 		b.refuses("55000", "UNDROP DATABASE d")
-		b.run("defaultdb", "DROP TABLE t", "UNDROP TABLE t")
+		assert.Equal(t, []string{"t"}, b.run("defaultdb", "DROP TABLE t", "SELECT table_name FROM spanlite_dropped_tables", "UNDROP TABLE t"))
 	})
 }
 
@@ -621,7 +622,7 @@ func TestStandbyReplacedRows(t *testing.T) {
 			{"DROP TABLE t; CREATE TABLE t (k int) PARTITION BY LIST (k); CREATE TABLE p PARTITION OF t FOR VALUES IN (1); CREATE TABLE q PARTITION OF t DEFAULT", "40001"},
 			{"DROP TABLE p", "40001"},
 		} {
-			require.Equal(t, [][]string{{"1"}}, exec(t, s, "BEGIN; SELECT k FROM t"))
+			require.Equal(t, [][]string{{"1"}}, exec(t, s, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT k FROM t"))
 			a.run("defaultdb", c.change+"; INSERT INTO t VALUES (1)")
 			b.catchUp()
 			a.run("defaultdb", "ALTER TABLE t ALTER k SET DEFAULT 0")
@@ -630,6 +631,26 @@ func TestStandbyReplacedRows(t *testing.T) {
 			assert.Equal(t, c.code, SQLState(err), "%s: %v", c.change, rows)
 			exec(t, s, "ROLLBACK")
 		}
+	})
+}
+
+// TestStandbyReadCommitted shows that each statement reads the latest moment, and that a cursor keeps its own.
+func TestStandbyReadCommitted(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		a.run("defaultdb", "CREATE TABLE t AS SELECT 1 k; CREATE TABLE u AS SELECT 1 k")
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		s := connect(t, b.Cluster, 1)
+		const both = "SELECT t.k, u.k FROM t, u"
+		require.Equal(t, [][]string{{"1", "1"}}, exec(t, s, "BEGIN ISOLATION LEVEL READ COMMITTED; DECLARE c CURSOR FOR TABLE t; "+both))
+		for i, change := range []string{"DELETE FROM u", "TRUNCATE u"} {
+			k := fmt.Sprint(i + 2)
+			a.run("defaultdb", change+"; INSERT INTO u VALUES ("+k+"); UPDATE t SET k = "+k)
+			b.catchUp()
+			require.Equal(t, [][]string{{k, k}}, exec(t, s, both))
+		}
+		require.Equal(t, [][]string{{"1"}}, exec(t, s, "FETCH c"))
+		require.Equal(t, [][]string{{"3", "3"}}, exec(t, s, both))
 	})
 }
 

@@ -49,6 +49,11 @@ func TestVerifyFindsPlantedFaults(t *testing.T) {
 		{table + "alter table t add unique (n) deferrable" + rows,
 			"set local session_replication_role = replica; update t set n = 9", "Key (n)=(9) is duplicated"},
 		{table + "alter table t add check (f(n) > 0)" + rows, f("-i"), `"t_n_check" of relation "t" is violated by some row. The row has the primary key (id)=(1)`},
+		{"create domain d int check (f(value) > 0); create table t(id int, n d)" + rows + "; alter domain d add check (value > 1) not valid",
+			f("-i"), `domain "d" violates check constraint "d_check". The value is in column "n"`},
+		{"create domain e int check (f(value) > 0); create domain over e; create type pair as (a over, b over); " +
+			"create table t(n pair[]); insert into t values (array[(1, null)::pair]), (null)", f("-i"), `violates check constraint "e_check"`},
+		{"create domain g int not null; create table t(n g)", "insert into t values ((select n from t))", `domain "g" does not allow null values`},
 		{table + "create index on t (f(n))" + rows, f("-i"), "lacks the entry of a row. The row has the primary key (id)=(1)"},
 		{table + "create index on t (n) where f(n) > 0" + rows, f("i - 1"), "has 2 entries instead of 1"},
 		{table + "create unique index on t (f(n))" + rows, f("1"), "has the entry of another row for a unique key"},

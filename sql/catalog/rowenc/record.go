@@ -71,8 +71,48 @@ func sameBytes(have, want *types.T) bool {
 	return true
 }
 
-func getRecord(b []byte, t *types.T) (types.Datum, error) {
+// expansion decodes one value, and counts its memory. An attribute that is NULL takes no byte in the store, but a whole Datum in memory.
+// So a stored array of 1 MB can need 38 GB if its records have 1,600 attributes.
+type expansion struct{ bytes, asked int64 }
+
+// grow returns an error if there is no room for n further Datums.
+func (x *expansion) grow(n int) error {
+	if x.bytes += int64(n) * types.Null.Size(); x.bytes < x.asked+x.asked/8+types.LargeBytes {
+		return nil
+	}
+	x.asked = x.bytes
+	return new(types.Meter).Room(x.bytes)
+}
+
+// isNested reports whether b has one of the formats of this file.
+func isNested(b []byte, t *types.T) bool {
+	switch t.Family {
+	case types.FamArray:
+		return hasNames(t)
+	case types.FamRange, types.FamMultirange:
+		return len(b) > 0 && b[0] == ownRanges
+	}
+	return t.Family == types.FamRecord
+}
+
+// getAny decodes a value of any type.
+func (x *expansion) getAny(b []byte, t *types.T) (types.Datum, error) {
+	switch {
+	case !isNested(b, t):
+		return getAny(b, t)
+	case t.Family == types.FamRecord:
+		return x.getRecord(b, t)
+	case t.Family == types.FamArray:
+		return x.getArray(b, t)
+	}
+	return x.getRanges(b, t)
+}
+
+func (x *expansion) getRecord(b []byte, t *types.T) (types.Datum, error) {
 	t = t.Basic()
+	if err := x.grow(len(t.Fields)); err != nil {
+		return types.Null, err
+	}
 	fields := make([]types.Datum, len(t.Fields))
 	i := 0
 	for len(b) > 0 {
@@ -93,7 +133,7 @@ func getRecord(b []byte, t *types.T) (types.Datum, error) {
 			continue // dropped, or added by a node with a newer catalog snapshot
 		}
 		var err error
-		if fields[i], err = getAny(value, t.Fields[i].Type.Basic()); err != nil {
+		if fields[i], err = x.getAny(value, t.Fields[i].Type.Basic()); err != nil {
 			return types.Null, err
 		}
 	}
@@ -124,7 +164,10 @@ func appendElements(dst []byte, t *types.T, elems ...types.Datum) []byte {
 }
 
 // getElement decodes the first element in b.
-func getElement(b []byte, t *types.T) (e types.Datum, rest []byte, err error) {
+func (x *expansion) getElement(b []byte, t *types.T) (e types.Datum, rest []byte, err error) {
+	if err := x.grow(1); err != nil {
+		return types.Null, nil, err
+	}
 	size, n := binary.Uvarint(b)
 	if n <= 0 || size > uint64(len(b)-n)+1 {
 		return types.Null, nil, errRecord
@@ -132,11 +175,11 @@ func getElement(b []byte, t *types.T) (e types.Datum, rest []byte, err error) {
 	if b = b[n:]; size == 0 {
 		return types.Null, b, nil
 	}
-	e, err = getAny(b[:size-1:size-1], t.Basic())
+	e, err = x.getAny(b[:size-1:size-1], t.Basic())
 	return e, b[size-1:], err
 }
 
-func getArray(b []byte, t *types.T) (types.Datum, error) {
+func (x *expansion) getArray(b []byte, t *types.T) (types.Datum, error) {
 	a := &types.Array{Elem: t.Elem}
 	dims, n := binary.Uvarint(b)
 	if n <= 0 || dims > uint64(len(b)) {
@@ -157,7 +200,7 @@ func getArray(b []byte, t *types.T) (types.Datum, error) {
 		a.Dims = append(a.Dims, types.ArrayDim{Len: int32(size), Lower: int32(lower)})
 	}
 	for len(b) > 0 {
-		e, rest, err := getElement(b, t.Elem)
+		e, rest, err := x.getElement(b, t.Elem)
 		if err != nil {
 			return types.Null, err
 		}
@@ -197,15 +240,15 @@ func appendRanges(dst []byte, t *types.T, ranges ...types.Range) []byte {
 	return dst
 }
 
-func getRanges(b []byte, t *types.T) (_ types.Datum, err error) {
+func (x *expansion) getRanges(b []byte, t *types.T) (_ types.Datum, err error) {
 	var ranges []types.Range
 	subtype := t.Basic().Ranges.Subtype
 	for b = b[1:]; len(b) > 0; {
 		r := types.Range{Empty: b[0]&flagEmpty != 0, LowerInc: b[0]&flagLowerInc != 0, UpperInc: b[0]&flagUpperInc != 0}
-		if r.Lower, b, err = getElement(b[1:], subtype); err != nil {
+		if r.Lower, b, err = x.getElement(b[1:], subtype); err != nil {
 			return types.Null, err
 		}
-		if r.Upper, b, err = getElement(b, subtype); err != nil {
+		if r.Upper, b, err = x.getElement(b, subtype); err != nil {
 			return types.Null, err
 		}
 		ranges = append(ranges, r)

@@ -180,16 +180,9 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 			return types.NewNumeric(v), err
 		}
 		return types.Null, fmt.Errorf("rowenc: malformed numeric of %d bytes", len(b))
-	case types.FamRecord:
-		return getRecord(b, t)
-	case types.FamArray:
-		if hasNames(t) {
-			return getArray(b, t)
-		}
-	case types.FamRange, types.FamMultirange:
-		if len(b) > 0 && b[0] == ownRanges {
-			return getRanges(b, t)
-		}
+	}
+	if isNested(b, t) {
+		return new(expansion).getAny(b, t)
 	}
 	return types.ParseBinary(t, b, types.DefaultSettings())
 }

@@ -59,7 +59,7 @@ func populate(ec *ctx, t *types.T, base datum, v jsonSource) (datum, error) {
 	if v.Kind() != types.JSONObject {
 		return null, errArgument("cannot call populate_composite on %s", nonObjectName(v.JSONValue))
 	}
-	r := &types.Record{}
+	fields := make([]datum, len(t.Fields))
 	member := v.members()
 	for i, f := range t.Fields {
 		d := null
@@ -75,9 +75,9 @@ func populate(ec *ctx, t *types.T, base datum, v jsonSource) (datum, error) {
 		if err != nil {
 			return null, err
 		}
-		r.Append(f.Name, f.Type, d)
+		fields[i] = d
 	}
-	return types.NewRecordDatum(r), nil
+	return t.Row(fields), nil
 }
 
 // populateField converts the member named key to type t. If t is a row type, fields without a member keep the value of base.
@@ -90,7 +90,9 @@ func populateField(ec *ctx, t *types.T, key string, base datum, v jsonSource) (d
 	case t.OID == types.OIDJSONB:
 		return newJSONB(v.JSONValue), nil
 	case t.Family == types.FamRecord && v.Kind() != types.JSONString:
-		d, err = populate(ec, t, base, v)
+		if d, err = populate(ec, t, base, v); err == nil {
+			err = ec.MeterOrNil().KeepGrown(d, 0) // even {} gets all attributes, and there can be any number of such objects
+		}
 	case t.IsArray() && v.Kind() != types.JSONString:
 		d, err = populateArray(ec, t, key, v)
 	default:
@@ -167,6 +169,9 @@ func (p *arrayPopulator) add(v jsonSource, depth int) error {
 			return err
 		}
 		p.out.Elems = append(p.out.Elems, d)
+		if n := len(p.out.Elems); n == cap(p.out.Elems) {
+			return p.ec.Room(3 * int64(n) * null.Size()) // the old and the new array
+		}
 		return nil
 	})
 }

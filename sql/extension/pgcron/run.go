@@ -25,6 +25,9 @@ const attemptsMax = 3
 type run struct {
 	*scheduler
 	entry, user string
+	// superuser and descent describe the user at the start of the run. descent is the result of catalog.Role.Descent.
+	superuser bool
+	descent   []catalog.ID
 	// since is the value in cron.job_state before the run, in microseconds. due is the value afterwards.
 	since int64
 	due   time.Time

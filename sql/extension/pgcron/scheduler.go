@@ -27,7 +27,7 @@ const (
 	pollInterval = time.Second
 	// runsMax limits the concurrent runs of a scheduler, as in pg_cron. runsOfRoleMax keeps one role from taking them all.
 	runsMax, runsOfRoleMax = 32, 8
-	// runsReserved further runs are only for superusers, because a role with CREATEROLE can act as many roles.
+	// runsReserved further runs are only for superusers.
 	runsReserved = 8
 	// pruneInterval is the interval at which a scheduler runs pruneStates.
 	pruneInterval = time.Hour
@@ -225,14 +225,28 @@ const pruneStates = `DELETE FROM cron.job_state WHERE jobid IN (SELECT jobid FRO
 	AND NOT EXISTS (SELECT FROM cron.job WHERE jobid = s.jobid) AND NOT EXISTS (SELECT FROM cron.job_run_details WHERE jobid = s.jobid) FOR UPDATE SKIP LOCKED); `
 
 // errCrowded appears in spanlite_jobs while runs wait for longer than delayMax.
-var errCrowded = sqlstate.New(sqlstate.ProgramLimitExceeded, "runs are late, because %d others have not ended; cron.job_run_details lists them", runsMax)
+var errCrowded = sqlstate.New(sqlstate.ProgramLimitExceeded, "runs are late, because too many others have not ended; cron.job_run_details lists them")
 
-// slots returns the number of concurrent runs up to which a role may begin one.
-func (s *scheduler) slots(role catalog.ID) int {
-	if r, ok := s.Catalog.Snapshot().ByID(role).(*catalog.Role); ok && r.Superuser {
-		return runsMax + runsReserved
+// hasSlot reports whether there is room for a further run.
+//
+// A role with CREATEROLE can act as many roles. So it shares a limit with all roles that descend from it. This limit leaves runsOfRoleMax
+// runs to the other roles of its own creator: it is 24 for a role that a superuser has created, 16 for the next generation, and then 8.
+func (s *scheduler) hasSlot(r *run) bool {
+	if r.superuser {
+		return len(s.running) < runsMax+runsReserved
 	}
-	return runsMax
+	for depth, ancestor := range r.descent {
+		free := runsMax - (depth+1)*runsOfRoleMax
+		for _, other := range s.running {
+			if slices.Contains(other.descent, ancestor) {
+				free--
+			}
+		}
+		if free <= 0 {
+			return false
+		}
+	}
+	return len(s.running) < runsMax
 }
 
 // poll starts the runs that are due or were interrupted, and cancels those whose entries are gone.
@@ -265,7 +279,10 @@ func (s *scheduler) poll(ctx context.Context) (failure error) {
 			}
 		} else if !suspended && ofRole[r.user] < runsOfRoleMax && s.starts[r.user] < startsOfRoleMax &&
 			(r.id != 0 || r.isDue(schedule, now, cmp.Or(zone, time.UTC))) {
-			if len(s.running) >= s.slots(catalog.ID(number(row[5]))) {
+			if role, ok := s.Catalog.Snapshot().ByID(catalog.ID(number(row[5]))).(*catalog.Role); ok {
+				r.superuser, r.descent = role.Superuser, role.Descent()
+			}
+			if !s.hasSlot(r) {
 				if r.due.Equal(now) {
 					failure = errCrowded
 				}

@@ -91,3 +91,25 @@ func TestNode(t *testing.T) {
 	require.NoError(t, db.QueryRow("SELECT count(*) FROM t").Scan(&rows))
 	require.Zero(t, rows)
 }
+
+// TestWideRecords makes short inputs expand to arrays of records with many attributes.
+func TestWideRecords(t *testing.T) {
+	db := spanlitetest.New(t)
+	exec := func(statement string) error {
+		_, err := db.ExecContext(t.Context(), statement)
+		return err
+	}
+	require.NoError(t, exec(`CREATE TYPE wide AS (a int); CREATE TYPE holder AS (list wide[]);
+		CREATE TABLE t AS SELECT array_fill(ROW(NULL)::wide, '{2000}') AS list;
+		DO $$ BEGIN EXECUTE (SELECT 'ALTER TYPE wide ' || string_agg('ADD ATTRIBUTE c' || n || ' int', ', ') FROM generate_series(1, 500) n); END $$`))
+	defer heaplimit.Observe(0, math.MaxInt64)
+	const read = "SELECT (list[1]).a FROM t"
+	require.NoError(t, exec(read))
+	heaplimit.Observe(10<<20, 100<<20)
+	require.ErrorContains(t, exec(read), "53200")
+	heaplimit.Observe(0, math.MaxInt64)
+
+	// The whole array would take 24 GB.
+	require.ErrorContains(t, exec(`SELECT cardinality(list) FROM json_populate_record(NULL::holder,
+		('{"list": [' || repeat('{},', 2000000) || '{}]}')::json)`), "53200")
+}

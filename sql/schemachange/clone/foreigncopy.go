@@ -210,7 +210,7 @@ func (m *foreignCopy) noteOIDs() {
 	for from, to := range m.eachTable {
 		for _, c := range from.Live {
 			if c.Type.ContainsFunc((*types.T).IsReg) {
-				m.x.Notice(sqlstate.SuccessfulCompletion, "column %q of table %q keeps the old OIDs of objects that are not restored with it", c.Name, to.Name)
+				m.x.Notice(sqlstate.SuccessfulCompletion, "column %q of table %q keeps the old OID wherever it names an object that is not restored with it", c.Name, to.Name)
 			}
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
+	"github.com/spanlite/spanlite/sql/schemachange/datatype"
 	"github.com/spanlite/spanlite/sql/schemachange/table"
 )
 
@@ -69,6 +70,7 @@ func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catal
 			return backfill.Validate(ctx, h, t, &backfill.Conditions{Checks: []backfill.Check{{Name: k.Name, Cond: bound[0]}}, NameRow: true})
 		})
 	}
+	verify(func() error { return datatype.VerifyDomains(x, h.Txn(), t) })
 	for i := range t.ForeignKeys {
 		if fk := &t.ForeignKeys[i]; !fk.NotValid {
 			verify(func() error { return backfill.ValidateForeignKey(ctx, h, t, fk) })

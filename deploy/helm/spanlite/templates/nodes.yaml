@@ -51,7 +51,7 @@ spec:
         checksum/config: {{ toJson .Values.config | sha256sum | quote }}
     spec:
       {{- include "spanlite.pod" . | nindent 6 }}
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add .Values.terminationGracePeriodSeconds .Values.stopWaitSeconds }}
       priorityClassName: {{ .Values.placement.priorityClassName | quote }}
       {{- if .Values.placement.onePerMachine }}
       affinity:
@@ -78,6 +78,12 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 10
             failureThreshold: 1000000
+          {{- if and .Values.stopWaitSeconds (ge (int .Values.replicas) 3) }}
+          # The disruption budget knows only readiness, but a node that is ready may still be catching up.
+          lifecycle:
+            preStop:
+              exec: {command: [spanlite, node, may-stop, --wait, "--timeout={{ int .Values.stopWaitSeconds }}s"]}
+          {{- end }}
           resources: {{ toJson .Values.resources }}
           volumeMounts:
             - {name: data, mountPath: /var/lib/spanlite}

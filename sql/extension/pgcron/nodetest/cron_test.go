@@ -200,12 +200,26 @@ func TestOtherDatabase(t *testing.T) {
 func TestManyGreedyRoles(t *testing.T) {
 	n := start(t)
 	for _, role := range strings.Fields("a b c d e") {
-		n.want("eve", "CREATE USER "+role, "")
+		n.want("root", "CREATE USER "+role, "")
 		n.want(role, "SELECT count(cron.schedule('@every 99h', 'SELECT pg_sleep(1e6)')) FROM generate_series(1, 8)", "8")
 	}
 	n.schedule("root", note)
 	n.tick()
 	n.await("TABLE log; SELECT count(*) FROM cron.job_run_details; SELECT error ~ 'runs are late' FROM spanlite_jobs WHERE kind = 'cron'", "root; 33; t")
+}
+
+// TestRolesOfOneCreator lets a role act as many roles. It hides their origin by dropping the role that has created them.
+func TestRolesOfOneCreator(t *testing.T) {
+	n := start(t)
+	for _, role := range strings.Fields("a b c d e") {
+		n.want("eve", "CREATE USER agent CREATEROLE", "")
+		n.want("agent", "CREATE USER "+role, "")
+		n.want("eve", "DROP USER agent", "")
+		n.want(role, "SELECT count(cron.schedule('@every 99h', 'SELECT pg_sleep(1e6)')) FROM generate_series(1, 8)", "8")
+	}
+	n.schedule("ann", note)
+	n.tick()
+	n.await("TABLE log; SELECT count(*) FROM cron.job_run_details", "ann; 25")
 }
 
 func TestStatesArePruned(t *testing.T) {

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/server"
+)
+
+func TestJSONKeepsAllColumns(t *testing.T) {
+	var out strings.Builder
+	result := table{[]string{"id", "id", "id_2", "id"}, [][]string{{"a", "b", "c", "d"}}}
+	require.NoError(t, result.print(&out, "json"))
+	require.JSONEq(t, `[{"id": "a", "id_3": "b", "id_2": "c", "id_4": "d"}]`, out.String())
+}
+
+func TestUnknownStartIsEmpty(t *testing.T) {
+	nodes := nodeTable([]server.NodeInfo{{Started: time.UnixMicro(0)}})
+	require.NotRegexp(t, "1969|1970", strings.Join(nodes.rows[0], " "))
+}
+
+func TestMigrateUsage(t *testing.T) {
+	const url = "postgresql://root@127.0.0.1:1/shop"
+	for _, args := range [][]string{
+		{"host=a", url}, {url, "postgresql://root@a:port/shop"}, {url, url, "--execute=DELETE FROM t"},
+	} {
+		cmd := newMigrate()
+		cmd.SetArgs(args)
+		cmd.SilenceErrors, cmd.SilenceUsage = true, true
+		require.ErrorAs(t, cmd.Execute(), new(usageError), args)
+	}
+}
