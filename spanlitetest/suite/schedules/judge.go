@@ -194,6 +194,23 @@ func rollsBackSubtransaction(sched schedule, step int) bool {
 		strings.Contains(fmt.Sprint(sched.schema, sched.steps[:step]), "exception when")
 }
 
+// wokenByRollback reports whether such a ROLLBACK TO has ended the wait of a session on the subject, but not on PostgreSQL. The session may
+// have waited for another one since.
+func wokenByRollback(sched schedule, want, got outcome, session int) bool {
+	for i := len(got.frames) - 1; i >= 0 && want.frames[i].states[session].waits(); i-- {
+		w, g := &want.frames[i], &got.frames[i]
+		if rollsBackSubtransaction(sched, g.step) && (!g.states[session].waits() || slices.Contains(misdirected(w, g), session)) {
+			return true
+		}
+	}
+	return false
+}
+
+// blocksOthers reports whether any session waits for the given one.
+func blocksOthers(f *frame, session int) bool {
+	return slices.ContainsFunc(f.states[:], func(s state) bool { return s.blockers.has(session) })
+}
+
 // startsOver reports whether the subject has sent a waiter behind a later one, while PostgreSQL has kept their order. This is how a deadlock
 // shows if its victim is the first statement of a transaction, because the node repeats that statement (docs/sql.md).
 func startsOver(want, got outcome) bool {
@@ -225,11 +242,13 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 		switch expected := w.states[session]; {
 		case (s.waits() || deadlock) && expected.code == serializationFailure:
 			return true // REPEATABLE READ waits before it fails
+		case s.code == serializationFailure && expected.code == s.code && last > 0 && blocksOthers(&got.frames[last-1], session):
+			return true // that wait has closed a cycle, and the victim has started over
 		case s.waits() && s.lock == "ShareLock" && (!expected.waits() || slices.Contains(misdirected(w, g), session)):
 			return true // a new key waits for a statement that has locked its row, but has not changed it
 		case (s.waits() || deadlock) && expected.code == uniqueViolation:
 			return true // the keys of a row are checked together
-		case expected.waits() && !s.waits() && rollsBackSubtransaction(sched, g.step):
+		case expected.waits() && !s.waits() && wokenByRollback(sched, want, got, session):
 			return true // PostgreSQL keeps waiting for a row that is free
 		}
 	}
