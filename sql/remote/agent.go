@@ -77,7 +77,24 @@ func (n *Node) newAgent(snapshot *catalog.Snapshot, l login) *agent {
 	}
 	a.State.SetTurnOwner(func() (uint32, bool) { return a.req.pid, a.req.urgent || a.State.Txn.HasLocks() })
 	a.State.OnWarning = func(*sqlstate.Error) { _ = a.State.RequireGateway() }
+	a.State.Client.Messages = noticeKeeper{a.State.Client.Messages, a}
 	return a
+}
+
+// noticeKeeper keeps the notices of an agent for its answer. If the agent declined instead, the gateway would repeat a
+// statement that may have waited for a lock, and the repetition would see other rows.
+type noticeKeeper struct {
+	session.Messages
+	owner *agent
+}
+
+func (k noticeKeeper) Notice(e *sqlstate.Error) {
+	a := k.owner
+	if a.size += int64(len(e.Message) + len(e.Detail) + len(e.Hint) + len(e.Where)); a.size > payloadBytesMax || a.req.part.yields != statementResult {
+		_ = a.State.RequireGateway()
+		return
+	}
+	a.reply.notices = append(a.reply.notices, *e)
 }
 
 // isRenamed reports whether the role or the database no longer has the name with which the agent has logged in.
@@ -137,7 +154,7 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	s, r := a.State, &a.reply
 	a.CloseCursors()
 	a.TakeNotifications()
-	*r = reply{status: r.status}
+	*r = reply{status: r.status, notices: r.notices}
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
 	lock, waited := errors.AsType[*kv.LockNotAvailableError](err)
@@ -240,7 +257,7 @@ func (a *agent) checkEffects() error {
 func (a *agent) conclude() error {
 	s, t, r := a.State, a.State.Txn.KV, &a.reply
 	s.Txn.Catalog.CommitAfterDefinitions()
-	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && len(r.notifications) == 0 && s.Node.Catalog.Check() == nil {
+	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && len(r.notifications)+len(r.notices) == 0 && s.Node.Catalog.Check() == nil {
 		deadline, err := s.AwaitCatalogLease()
 		if err != nil {
 			return err

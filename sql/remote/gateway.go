@@ -292,6 +292,7 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 	}
 	if r.status == committed || r.status == finished && err == nil && s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) && r.txn.Join(t, at.node) {
 		s.Eval.UUIDTime = r.uuidTime
+		r.tell(s.Client)
 		for _, n := range r.notifications {
 			if err := g.Notify(n[0], n[1]); err != nil {
 				return Outcome{}, err
@@ -312,10 +313,21 @@ func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
 		}
 		r.txn.Discard(s.Ctx, s.Txn.KV, unknownLocks)
 	}
+	err := s.Eval.Canceled()
 	if r.failure != nil {
-		return cmp.Or(kv.Codec{}.ReadError(r.failure))
+		err = cmp.Or(kv.Codec{}.ReadError(r.failure))
 	}
-	return s.Eval.Canceled()
+	if err != nil {
+		r.tell(s.Client)
+	}
+	return err
+}
+
+// tell sends the notices of an answer.
+func (r *reply) tell(client session.Client) {
+	for i := range r.notices {
+		client.Notice(&r.notices[i])
+	}
 }
 
 // outcomeGrace is how long a cancelled statement waits for its outcome. It allows for a leaseholder in another region.

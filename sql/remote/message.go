@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -148,6 +149,8 @@ type reply struct {
 	changes  stats.Changes
 	// notifications has pairs of a channel and a payload, which the gateway sends with its commit.
 	notifications [][2]string
+	// notices are the messages for the client. The gateway sends them unless it runs the statement again.
+	notices []sqlstate.Error
 	// measured has the measurements as JSON, or is nil.
 	measured []byte
 }
@@ -184,6 +187,14 @@ func (r *reply) code(c *kv.Coder) {
 	for i := range kv.CodeList(c, &r.notifications) {
 		c.String(&r.notifications[i][0])
 		c.String(&r.notifications[i][1])
+	}
+	for i := range kv.CodeList(c, &r.notices) {
+		n := &r.notices[i]
+		for _, s := range []*string{
+			(*string)(&n.Code), &n.Severity, &n.Message, &n.Detail, &n.Hint, &n.Schema, &n.Table, &n.Column, &n.DataType, &n.Constraint, &n.Where,
+		} {
+			c.String(s)
+		}
 	}
 	c.Bytes(&r.measured)
 }

@@ -211,7 +211,6 @@ func (s *State) Notice(e *sqlstate.Error) {
 func (s *State) Tell(e *sqlstate.Error) {
 	// INFO messages are always sent, because the client has requested them.
 	if e.Severity == "INFO" || severityRank(e.Severity) >= severityRank(s.Vars.ClientMinMessages) {
-		_ = s.RequireGateway()
 		s.Client.Notice(e)
 	}
 }

@@ -1,0 +1,105 @@
+package remote_test
+
+// A statement must get the same answer on an agent as in the client's session. A new field of the session breaks this silently if a
+// statement depends on it, and no request carries it. So each field must say here how it travels.
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/sql"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/session"
+)
+
+// ways has the fields of each type, by the way in which a remote statement gets them right.
+var ways = map[string]map[reflect.Type]string{
+	"The request carries it (Gateway.describeStatement, agent.begin).": {
+		state:     "Vars",
+		args:      "PID",
+		identity:  "Database LoginUserID",
+		txn:       "KV IsolationName ReadOnly Deferrable",
+		eval:      "TxnTime StmtTime UUIDTime BackendPID",
+		statement: "Params",
+	},
+	"The agent derives it from the request and the catalog.": {
+		state:    "TxnCatalog",
+		args:     "User Database",
+		identity: "SessionUserID clientRole ClientRoleID assumed",
+		frame:    "User UserID",
+		txn:      "Catalog Isolation",
+		eval:     "Settings User SessionUser Database SearchPath",
+	},
+	"The answer brings the agent's changes back (Gateway.runStatement, Gateway.note).": {
+		state: "Client",
+		txn:   "Changes",
+		parts: "executor notifications",
+	},
+	"The gateway sends nothing while it is in use (Gateway.Enabled, Gateway.maySend, txn.MayDelegate).": {
+		state: "Temp Journal Filling Active EndedInside",
+		args:  "Subscriber Maintenance",
+		frame: "Limits Stable MayEndTransaction Applying Firing Event Installing",
+		txn:   "Deferred AsOf AnyReplica Defined LastDefinition onStandby",
+		eval:  "Random",
+		parts: "portals past",
+	},
+	"The agent declines a statement that uses it (session.State.RequireGateway).": {
+		state: "OnWarning Effects ID",
+		args:  "RemoteAddr LocalAddr SystemUser Encrypted",
+		txn:   "Numbers",
+		parts: "advisory files sender prepared ddl utilities",
+	},
+	"Only the gateway uses it, before or after the statement.": {
+		state: "Closed MayPrecede OldestRead lastWrite timeoutAt siblings wakeFunc ended",
+		args:  "Settings Replication BuiltinSettings BeforeCommit",
+		txn:   "Block OneMessage EndsWithStatement Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading mayRead",
+		parts: "remote block retrier",
+	},
+	"The agent has its own, which holds nothing that a later statement can see.": {
+		state:     "Node Ctx Memory idleCatalog databaseSeen reserveWrites",
+		args:      "Agent",
+		txn:       "HeldBytes Calls",
+		eval:      "Ctx Turn Clock Session Sequences System Routines TextSearch",
+		statement: "Outer Subqueries scratch",
+		parts:     "srv recorder variables access planner routines host routineHost",
+	},
+	"This table lists its fields.": {
+		state:    "Args Eval Identity Txn",
+		identity: "Frame",
+		eval:     "statementState",
+		parts:    "state",
+	},
+}
+
+var (
+	parts     = reflect.TypeFor[sql.Session]()
+	state     = reflect.TypeFor[session.State]()
+	args      = reflect.TypeFor[session.Args]()
+	identity  = reflect.TypeFor[session.Identity]()
+	frame     = reflect.TypeFor[session.Frame]()
+	txn       = reflect.TypeFor[session.Txn]()
+	eval      = reflect.TypeFor[expr.EvalContext]()
+	statement = func() reflect.Type { f, _ := eval.FieldByName("statementState"); return f.Type }()
+)
+
+func TestEachFieldSaysHowItTravels(t *testing.T) {
+	listed := map[reflect.Type][]string{}
+	for way := range maps.Values(ways) {
+		for typ, names := range way {
+			listed[typ] = append(listed[typ], strings.Fields(names)...)
+		}
+	}
+	for typ, names := range listed {
+		var fields []string
+		for f := range typ.Fields() {
+			fields = append(fields, f.Name)
+		}
+		require.Equal(t, slices.Sorted(slices.Values(fields)), slices.Sorted(slices.Values(names)),
+			"each field of %s needs exactly one way; a file of make difftest should then use it", typ)
+	}
+}
