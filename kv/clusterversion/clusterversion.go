@@ -24,9 +24,9 @@ type Version uint32
 
 const (
 	// Previous is the lowest cluster version with which this release runs.
-	Previous Version = 9
+	Previous Version = 10
 	// Latest is the version of this release, and of the clusters that it creates.
-	Latest Version = 9
+	Latest Version = 10
 )
 
 // Feature is a format or a message. Its value is the first Version that has it.

@@ -135,7 +135,7 @@ func (l *Location) readLabel(ctx context.Context) error {
 
 // labelFormat is the cluster version in which the layout of a location last changed. The previous release must be able to use a
 // location that was created before the upgrade was finalised.
-const labelFormat clusterversion.Version = 9
+const labelFormat clusterversion.Version = 10
 
 func (l *Location) writeLabel(ctx context.Context, cluster string) (err error) {
 	if err := l.checkEmpty(ctx); err != nil {
