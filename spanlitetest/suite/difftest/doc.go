@@ -44,6 +44,9 @@
 // Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers. It runs once more
 // with a small spanlite.write_buffer_keys, so the answers must not depend on the size of a transaction either.
 //
+// TestTemporaryFiles runs the files with temporary tables, and TestFilesAfterStranger with the plans that another session has cached
+// (states_test.go). TestPlans and TestWrites vary the same states.
+//
 // The flag -database has options for CREATE DATABASE, such as "template template0 locale_provider icu icu_locale 'en'".
 //
 // TestProtocol sends random sequences of protocol messages instead of statements (protocol_test.go).

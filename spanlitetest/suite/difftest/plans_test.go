@@ -29,13 +29,15 @@ const (
 //
 // Some statements run as a role to which policies apply. Their queries have a second judge, which knows nothing of policies: the
 // same query on a copy with only the permitted rows.
+//
+// In each third round, the tables are temporary. In the others, a stranger runs some statements first (states_test.go).
 func TestPlans(t *testing.T) {
-	soak.Rounds(t, 2, func(t *testing.T, seed uint64) {
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
 		name := fmt.Sprint("plans_", seed)
 		p := newPair(t, name)
 		c := &planChecker{t: t, pair: p, role: name}
 		c.planGenerator = &planGenerator{planSchema: newPlanSchema(newGenerator(seed), c.role)}
-		c.createSchema(name)
+		c.createSchema(name, seed%3 == 0)
 		statements, done := planStatements, 0
 		if soak.Long() {
 			statements *= 4
@@ -57,9 +59,9 @@ type planChecker struct {
 	*pair
 	t    *testing.T
 	role string
-	// judge is a connection to Spanlite that sees the copy with the permitted rows.
-	judge   *client
-	reports int
+	// judge is a connection to Spanlite that sees the copy with the permitted rows. It is nil if the tables are temporary, like stranger.
+	judge, stranger *client
+	reports         int
 }
 
 func (c *planChecker) must(on *client, statements ...string) {
@@ -68,7 +70,12 @@ func (c *planChecker) must(on *client, statements ...string) {
 	}
 }
 
-func (c *planChecker) createSchema(database string) {
+func (c *planChecker) createSchema(database string, temporary bool) {
+	if temporary {
+		for i, sql := range c.setUp {
+			c.setUp[i] = strings.Replace(asTemporary(sql), "in schema public", "in schema pg_temp", 1)
+		}
+	}
 	for _, server := range []*client{c.postgres, c.spanlite} {
 		c.must(server, "create role "+c.role)
 		c.t.Cleanup(func() {
@@ -76,8 +83,11 @@ func (c *planChecker) createSchema(database string) {
 		})
 		c.must(server, "begin", strings.Join(c.setUp, ";\n"), "commit")
 	}
-	c.judge = connect(c.t, shared.spanlite(database))
-	c.must(c.judge, c.permitted()...)
+	if !temporary {
+		c.judge, c.stranger = connect(c.t, shared.spanlite(database)), newStranger(c.t, c.spanlite).client
+		c.must(c.judge, c.permitted()...)
+		c.must(c.stranger, "set app.hidden = 2")
+	}
 }
 
 // A planVariant is a way to run a statement.
@@ -87,11 +97,13 @@ type planVariant struct {
 	prepared, cursor bool
 	// fitted lets the parameters choose the plan. Other values have chosen theirs before.
 	fitted bool
+	// second lets the stranger run the statement first.
+	second bool
 }
 
 // variant returns random settings of the optimizer and the executor.
 func (c *planChecker) variant() planVariant {
-	v := planVariant{prepared: c.chance(40), fitted: c.chance(60), cursor: c.chance(10)}
+	v := planVariant{prepared: c.chance(40), fitted: c.chance(60), cursor: c.chance(10), second: c.chance(20)}
 	set := func(percent int, setting string) {
 		if c.chance(percent) {
 			v.settings = append(v.settings, "set local "+setting)
@@ -188,6 +200,9 @@ func (c *planChecker) check(s planStatement) {
 	}
 	for _, v := range variants {
 		script := c.script(s, v)
+		if v.second && c.stranger != nil {
+			_, _ = c.outcome(c.stranger, s, script) // only its plan matters
+		}
 		got, err := c.outcome(c.spanlite, s, script)
 		if err != nil && strings.Contains(err.Error(), `order by collation "folded" is not supported`) {
 			return // grouping sets and EXCEPT ALL refuse this collation before there is a plan
@@ -197,7 +212,7 @@ func (c *planChecker) check(s planStatement) {
 			return
 		}
 	}
-	if c.restricted && s.target == "" {
+	if c.restricted && s.target == "" && c.judge != nil {
 		script := []string{"begin", plain[len(plain)-1]}
 		if permitted, err := c.outcome(c.judge, s, script); !slices.Equal(permitted, want) {
 			c.report("the role's answer is not that of the permitted rows", plain, permitted, want, err)

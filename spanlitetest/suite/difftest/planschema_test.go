@@ -88,6 +88,8 @@ func newPlanSchema(g *generator, role string) *planSchema {
 	s := &planSchema{generator: g, policies: map[string]string{}}
 	s.do("create collation german (provider = icu, locale = 'de')")
 	s.do("create collation folded (provider = icu, locale = 'und-u-ks-level2', deterministic = false)")
+	// Applications declare such functions immutable, although the result depends on the session.
+	s.do("create function hidden() returns int immutable language plpgsql as $$ begin return coalesce(current_setting('app.hidden', true), '1'); end $$")
 	s.do("create table acl (owner int primary key, yes bool, n int)")
 	s.do("insert into acl select x, nullif(x %% 4, 3) <> 1, x * 5 %% 7 from generate_series(0, 8) x")
 	for i, rows := range []int{1100 + g.r.IntN(400), 100 + g.r.IntN(150), 20 + g.r.IntN(30), g.r.IntN(3) * g.r.IntN(6)} {
@@ -223,6 +225,7 @@ func (s *planSchema) policy(table string) {
 	condition := strings.ReplaceAll(s.pick(
 		"a < 6",
 		"a = 1 or b > 3",
+		"a <> hidden()",
 		"a in (select owner from acl where yes)",
 		"exists (select from acl where owner = @.a and yes)",
 		"a = 0 or exists (select from acl where owner = @.k and yes)",

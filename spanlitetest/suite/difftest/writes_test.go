@@ -24,8 +24,10 @@ const writeSchemas, writeChanges = 3, 3
 //
 // The order in which a statement visits rows is not promised, but triggers see it. So the keys, the partitions, the sources and
 // PostgreSQL's heap all have the same order, and the choice of a plan does not change it.
+//
+// In each third round, the tables are temporary. In the others, a stranger runs some statements first (states_test.go).
 func TestWrites(t *testing.T) {
-	soak.Rounds(t, 2, func(t *testing.T, seed uint64) {
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
 		name := fmt.Sprint("writes_", seed)
 		p, g, done := newPair(t, name), newGenerator(seed), 0
 		// After a DELETE, PostgreSQL would fill the gaps of its heap in another order.
@@ -35,13 +37,17 @@ func TestWrites(t *testing.T) {
 		if seed%2 == 1 {
 			require.NoError(t, p.spanlite.run(t.Context(), fmt.Sprint("set spanlite.write_buffer_keys = ", 1+seed/2%4), simple).err)
 		}
+		temporary := seed%3 == 0
+		if postgres.temporary, spanlite.temporary = temporary, temporary; !temporary {
+			spanlite.stranger = newStranger(t, p.spanlite).client
+		}
 		schemas := writeSchemas
 		if soak.Long() {
 			schemas *= 2
 		}
 		for range schemas {
 			s := newWriteSchema(g)
-			journal := g.chance(60) // some shortcuts apply only to tables without a journal
+			journal := g.chance(60) && !temporary // some shortcuts apply only to tables without a journal
 			postgres.create(s, journal)
 			spanlite.create(s, journal)
 			require.NoError(t, p.spanlite.run(t.Context(), "set spanlite.remote_execution = "+g.pick("always", "off"), simple).err)
@@ -92,12 +98,18 @@ type writeServer struct {
 	empty, flush string
 	// rowByRow is added to a COPY. Otherwise PostgreSQL buffers up to 1,000 rows, and reports their other errors before their duplicates.
 	rowByRow string
+	// temporary makes all tables temporary. stranger may be nil.
+	temporary bool
+	stranger  *client
 }
 
 // must runs statements, and returns the rows of the last one.
 func (w *writeServer) must(sql string) []string {
 	ctx, cancel := context.WithTimeout(w.t.Context(), statementTimeout)
 	defer cancel()
+	if w.temporary {
+		sql = asTemporary(sql)
+	}
 	a := w.run(ctx, sql, simple)
 	require.NoError(w.t, a.err, sql)
 	return a.texts()
@@ -114,7 +126,7 @@ func (w *writeServer) drop() {
 	if w.journal {
 		w.must("select pg_drop_replication_slot('" + w.slot + "')")
 	}
-	w.must("drop schema w cascade")
+	w.must("drop schema w cascade; discard temp")
 }
 
 // changes returns the journal since the last call.
@@ -151,6 +163,11 @@ func (w *writeServer) effects(f writeForm, how protocol, inBlock bool) (lines []
 	w.must("begin; set local session_replication_role = replica; " + w.empty + "; " + writeRows + "; commit")
 	w.must(f.setUp)
 	defer w.must(f.tearDown)
+	if w.stranger != nil && inBlock && f.copyData == "" && !strings.Contains(f.setUp, "serial") { // a rollback keeps the numbers of a sequence
+		w.stranger.run(w.t.Context(), "begin; set local search_path = w", simple)
+		w.stranger.run(w.t.Context(), f.statements[0], how)
+		w.stranger.run(w.t.Context(), "rollback", simple)
+	}
 	w.changes()
 	w.must(w.flush)
 	const counters = "select relname::text, n_tup_ins, n_tup_upd, n_tup_del from pg_stat_user_tables"
@@ -163,6 +180,7 @@ func (w *writeServer) effects(f writeForm, how protocol, inBlock bool) (lines []
 	for _, sql := range f.statements {
 		a := w.write(sql, f.copyData, how)
 		require.NotRegexp(w.t, "^(42|connection)", describeError(a.err), sql)
+		a = withoutSchemaNumbers(a)
 		lines = append(append(lines, a.notices...), keyOfPartition.ReplaceAllString(describeError(a.err), `"t"$1"`))
 		if failed = a.err != nil; failed {
 			break

@@ -39,6 +39,8 @@ var checkers = []checker{
 
 	{"table-locks", suite + "difftest", "TestTableLocks", 1},
 	{"files", suite + "difftest", "TestVariedFiles", 4},
+	{"files-temporary", suite + "difftest", "TestTemporaryFiles", 3},
+	{"files-stranger", suite + "difftest", "TestFilesAfterStranger", 3},
 	{"files-cluster", suite + "difftest", "TestCluster", 4},
 	{"files-roaming", suite + "difftest", "TestRoaming", 4},
 	{"queries", suite + "difftest", "TestRandom", 6},
