@@ -31,6 +31,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/utility"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // RootUser is the superuser that every cluster has.
@@ -449,7 +450,8 @@ func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 // transaction block is marked as failed.
 func (s *Session) failed(err error, text string) error {
 	// Do not report a timeout if the commit may have succeeded, because the client would assume that the commit has failed.
-	if cause := s.state.Ctx.Cause(); cause != nil && !kv.IsAmbiguous(err) && isContextError(err) {
+	// A conflict would have been retried, or is the result of an interrupted commit. So the interruption is the real cause.
+	if cause := s.state.Ctx.Cause(); cause != nil && !kv.IsAmbiguous(err) && (isContextError(err) || txn.Retryable(err)) {
 		err = cause
 	}
 	e := s.recorder.Failed(err, text)

@@ -164,7 +164,7 @@ func (d *Delegation) Join(t *Txn, node keys.NodeID) bool {
 	for _, w := range d.writes {
 		size += entryOverhead + len(w.key) + len(w.value)
 	}
-	if size > 0 && t.admit(int64(size)) != nil {
+	if size > 0 && t.admit(int64(size), !t.opts.ReadOnly) != nil {
 		return false
 	}
 	slices.SortFunc(d.writes, func(a, b bufferedWrite) int { return cmp.Compare(a.seq, b.seq) }) // the order of the undo list

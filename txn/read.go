@@ -195,11 +195,8 @@ func (r *reading) use() (record bool) {
 	return !r.at.Unrecorded && r.t.opts.AsOf.IsZero()
 }
 
-// MayHaveWritten returns false only if t has no write in span with a sequence number above seq. It sends no request.
+// MayHaveWritten returns false only if t has no write in span with a sequence number above seq. It sends no request. It returns
+// true for all temporary keys, so that no cache of the node gets their rows.
 func (t *Txn) MayHaveWritten(span keys.Span, seq uint32) bool {
-	if t.IsTemporary(span.Start) {
-		found := false
-		return t.temp.eachWritten(span, func([]byte) bool { found = true; return false }) != nil || found
-	}
-	return len(t.stored.intents) > 0 || t.stored.mayHaveSpilled(span, seq) || t.buf.any(span.Start, span.End)
+	return len(t.stored.intents) > 0 || t.stored.mayHaveSpilled(span, seq) || t.buf.any(span.Start, span.End) || t.IsTemporary(span.Start)
 }

@@ -101,7 +101,7 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 
 // keys is one round of ReadKeys.
 func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait kv.WaitPolicy) error {
-	b, err := r.requestKeys(reads, opt)
+	b, err := r.requestKeys(ctx, reads, opt)
 	if err != nil || len(b.Ops) == 0 {
 		return err
 	}
@@ -132,20 +132,25 @@ func (r *reading) keys(ctx context.Context, reads []Read, opt KeyOptions, wait k
 	return nil
 }
 
-// requestKeys answers reads from the buffer, and returns a batch for those that need a request.
-func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
+// requestKeys answers reads from the buffer and from temporary tables, and returns a batch for those that need a request.
+func (r *reading) requestKeys(ctx context.Context, reads []Read, opt KeyOptions) (*kv.Batch, error) {
 	t, written := r.t, r.mayHaveWritten(reads)
 	b, n := t.newBatch(len(reads)), 0
-	share, room := max(DefaultPageBytes/int64(len(reads)), shareBytesMin), int64(DefaultPageBytes)
+	share := max(DefaultPageBytes/int64(len(reads)), shareBytesMin)
+	var temporary kv.ReadBudget
 	for i := range reads {
 		k := &reads[i]
 		size := cmp.Or(k.Withheld, share)
 		k.Locked, k.TS, k.Withheld, k.seq, k.sent, k.buffered = false, 0, 0, 0, false, false
 		k.Moved, k.Exclusive, k.ended = nil, false, 0
 		if t.IsTemporary(k.Key) {
-			if err := r.temporaryKey(k, size, &room); err != nil {
+			op := &b.Ops[n] // it is free until the next permanent key
+			op.Kind, op.Key, op.MaxBytes = kv.OpGet, k.Key, valueLimit(k, size, i == 0, opt)
+			err := r.readTemporary(ctx, &temporary, op)
+			k.take(op)
+			if k.Locked, *op = k.Lock.Strength != kv.LockNone, (kv.Op{}); err != nil {
 				return nil, err
-			} else if opt.Try && k.Withheld != 0 {
+			} else if opt.Try && k.Withheld != 0 && !k.NoValue {
 				return nil, ErrContended
 			}
 			continue
@@ -163,12 +168,7 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 		}
 		op := &b.Ops[n]
 		op.Kind, op.Key, op.IfAbsent = kv.OpGet, k.Key, k.Lock.IfAbsent && !k.buffered
-		switch {
-		case k.NoValue || k.buffered:
-			op.MaxBytes = 1
-		case n > 0 || opt.Try:
-			op.MaxBytes = size
-		case opt.Borrow:
+		if op.MaxBytes = valueLimit(k, size, n == 0, opt); op.MaxBytes == 0 && opt.Borrow {
 			op.Value = t.scratch.value[:0]
 		}
 		if err := t.prepareLock(op, k.Lock); err != nil {
@@ -185,6 +185,17 @@ func (r *reading) requestKeys(reads []Read, opt KeyOptions) (*kv.Batch, error) {
 	}
 	b.Ops = b.Ops[:n]
 	return b, nil
+}
+
+// valueLimit returns kv.Op.MaxBytes for a read whose share of the answer is size. first says that it is the first one of its batch.
+func valueLimit(k *Read, size int64, first bool, opt KeyOptions) int64 {
+	switch {
+	case k.NoValue || k.buffered:
+		return 1
+	case first && !opt.Try:
+		return 0
+	}
+	return size
 }
 
 // mayHaveWritten reports whether the buffer may have one of the keys. For a long list in key order, one search often shows that it has none.

@@ -2,9 +2,7 @@ package txn
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -125,13 +123,16 @@ func (t *Txn) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 		return 0, err
 	}
 	reads := r.sortedReads(max(len(pages), len(pages[0].Keys)))
-	room := cmp.Or(opt.MaxBytes, math.MaxInt64)
+	temporary := kv.NewReadBudget(0, opt.MaxBytes)
 	for ops, more := b.Ops, true; n < len(pages) && more; n++ {
 		p := &pages[n]
 		if p.own == temporaryKeys {
-			if err := r.temporaryPage(ctx, p, &room); err != nil {
+			op, had := new(kv.Op), p.Rows.Count
+			p.describe(op, opt)
+			if err := r.readTemporary(ctx, &temporary, op); err != nil {
 				return 0, err
 			}
+			p.Count, p.Resume, p.Rest = p.Rows.Count-had, op.Resume, nil
 			more = !opt.InOrder || p.Done()
 			continue
 		}
@@ -211,21 +212,7 @@ func (r *reading) requestPages(pages []Page, opt SpanOptions) (*kv.Batch, error)
 		}
 		op := &b.Ops[n]
 		n++
-		op.Kind, op.Key, op.EndKey, op.Reverse, op.Rows = kv.OpScan, p.Start, p.End, p.Reverse, p.Rows
-		op.MaxRows, op.MaxBytes, op.RefreshFrom, op.KeyList = p.MaxRows, p.MaxBytes, p.Since, p.Keys
-		if p.MaxRows == 0 && p.MaxBytes == 0 && opt.MaxBytes == 0 {
-			op.MaxBytes = DefaultPageBytes
-		}
-		if p.Keys != nil {
-			op.Mode = kv.ScanKeys
-		} else if p.Changes {
-			op.Mode = kv.ScanChanges
-		}
-		if p.Lock.Strength != kv.LockNone {
-			op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
-		} else if p.own == noWrites {
-			op.Filter, op.AnyOrder = p.Filter, p.AnyOrder
-		}
+		p.describe(op, opt)
 		if p.own == mergeWrites || i > 0 && (p.Rows == pages[0].Rows || p.Rows.Count > 0) {
 			op.Rows = &t.scratch.parts[i]
 			op.Rows.Reset()
@@ -236,6 +223,25 @@ func (r *reading) requestPages(pages []Page, opt SpanOptions) (*kv.Batch, error)
 	}
 	b.Ops = b.Ops[:n]
 	return b, nil
+}
+
+// describe makes op the scan for the page.
+func (p *Page) describe(op *kv.Op, opt SpanOptions) {
+	op.Kind, op.Key, op.EndKey, op.Reverse, op.Rows = kv.OpScan, p.Start, p.End, p.Reverse, p.Rows
+	op.MaxRows, op.MaxBytes, op.RefreshFrom, op.KeyList = p.MaxRows, p.MaxBytes, p.Since, p.Keys
+	if p.MaxRows == 0 && p.MaxBytes == 0 && opt.MaxBytes == 0 {
+		op.MaxBytes = DefaultPageBytes
+	}
+	if p.Keys != nil {
+		op.Mode = kv.ScanKeys
+	} else if p.Changes {
+		op.Mode = kv.ScanChanges
+	}
+	if p.Lock.Strength != kv.LockNone {
+		op.MaxBytes = min(op.MaxBytes, lockedPageBytes)
+	} else if p.own != mergeWrites {
+		op.Filter, op.AnyOrder = p.Filter, p.AnyOrder
+	}
 }
 
 // covered returns the part of the span up to Resume.

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
-	"math"
 	"slices"
 	"sort"
 
@@ -89,7 +88,7 @@ func (w *temporaryWrites) release(seq uint32, open savepointList) {
 // writeTemporary implements Write for a temporary key. It verifies a claim at once.
 func (t *Txn) writeTemporary(ctx context.Context, w Write) error {
 	t.db.registry.add(t)
-	if err := t.admit(int64(len(w.Key) + len(w.Value))); err != nil {
+	if err := t.admit(int64(len(w.Key)+len(w.Value)), true); err != nil { // as in PostgreSQL, also if it is read-only
 		return err
 	}
 	if w.Claimant != nil {
@@ -173,97 +172,32 @@ func (r *reading) temporaryTree() *temporary.Tree {
 	return t.opts.Temporary.Committed()
 }
 
-// versionTime returns Read.TS for a temporary key that was written at ts. It is never above the snapshot, even if that is stale.
-func (r *reading) versionTime(ts hlc.Timestamp) hlc.Timestamp {
-	if ts == r.t.temp.ts {
+// temporaryRows is the kv.PlainStore of a read. Its timestamps are those of Read.TS: zero for a write of the transaction, and never above
+// the snapshot, even if that is stale.
+type temporaryRows struct {
+	tree           *temporary.Tree
+	written, limit hlc.Timestamp
+}
+
+func (s temporaryRows) versionTime(ts hlc.Timestamp) hlc.Timestamp {
+	if ts == s.written {
 		return 0
 	}
-	return min(ts, r.timestamp())
+	return min(ts, s.limit)
 }
 
-// temporaryKey answers a read. room is the number of bytes that the answer may still grow. A value up to the size share is never withheld.
-func (r *reading) temporaryKey(k *Read, share int64, room *int64) error {
+func (s temporaryRows) Get(key keys.Key) ([]byte, hlc.Timestamp, error) {
+	value, ts, err := s.tree.Get(key)
+	return value, s.versionTime(ts), err
+}
+
+func (s temporaryRows) Scan(span keys.Span, reverse bool, visit func(key, value []byte, ts hlc.Timestamp) bool) error {
+	return s.tree.Scan(span, reverse, func(key, value []byte, ts hlc.Timestamp) bool { return visit(key, value, s.versionTime(ts)) })
+}
+
+// readTemporary evaluates the operation that a read of permanent keys would send.
+func (r *reading) readTemporary(ctx context.Context, budget *kv.ReadBudget, op *kv.Op) error {
 	r.use()
-	value, ts, err := r.temporaryTree().Get(k.Key)
-	k.Found, k.Value, k.TS, k.Locked = value != nil, nil, r.versionTime(ts), k.Lock.Strength != kv.LockNone
-	switch size := int64(len(value)); {
-	case !k.Found:
-	case k.NoValue:
-		k.Value = []byte{}
-	case *room <= 0 && size > share:
-		k.Value, k.Withheld = []byte{}, size
-	default:
-		k.Value, *room = bytes.Clone(value), *room-size
-	}
-	return err
-}
-
-// examinedMax is the maximum number of rows that a page of temporary keys passes to its filter, so that cancellation is prompt.
-const examinedMax = 1 << 17
-
-// temporaryPage reads a page. room is what is left of SpanOptions.MaxBytes.
-func (r *reading) temporaryPage(ctx context.Context, p *Page, room *int64) (err error) {
-	r.use()
-	if p.Count, p.Resume, p.Rest = 0, nil, nil; *room <= 0 {
-		if p.Resume = p.Start; p.Reverse {
-			p.Resume = p.End
-		}
-		return nil
-	}
-	before, bytesMax := *p.Rows, min(cmp.Or(p.MaxBytes, DefaultPageBytes), *room)
-	if f, seeks := p.Filter.(kv.SeekFilter); seeks && p.Lock.Strength == kv.LockNone {
-		r, reverse := *r, p.Reverse // the function escapes, so it gets copies
-		p.Resume, err = f.Seek(p.Span, p.MaxRows, bytesMax, func(span keys.Span, rows int64, dst *kv.Rows) (keys.Key, error) {
-			part := Page{Span: span, ScanOptions: ScanOptions{Reverse: reverse, MaxRows: rows}, Rows: dst}
-			err := r.scanTemporary(ctx, &part, bytesMax)
-			return part.Resume, err
-		}, p.Rows)
-	} else {
-		err = r.scanTemporary(ctx, p, bytesMax)
-	}
-	p.Count, *room = p.Rows.Count-before.Count, *room-int64(len(p.Rows.Buf)-len(before.Buf))
-	return err
-}
-
-// scanTemporary appends the rows of a page, and sets its Resume.
-func (r *reading) scanTemporary(ctx context.Context, p *Page, bytesMax int64) (err error) {
-	filter, before, examined, rowsMax := p.Filter, *p.Rows, 0, cmp.Or(p.MaxRows, math.MaxInt64)
-	if p.Lock.Strength != kv.LockNone {
-		filter = nil
-	} else if filter != nil {
-		filter.Begin()
-	}
-	readErr := scanTree(r.temporaryTree(), p, func(key, value []byte, ts hlc.Timestamp) bool {
-		if int64(len(p.Rows.Buf)-len(before.Buf)) >= bytesMax || int64(p.Rows.Count-before.Count) >= rowsMax || examined == examinedMax {
-			if p.Resume = bytes.Clone(key); p.Reverse {
-				p.Resume = keys.Next(key)
-			}
-			return false
-		}
-		stop := false
-		if filter == nil {
-			p.Rows.Append(key, value, r.versionTime(ts))
-		} else {
-			stop, err = filter.Next(key, value, p.Rows)
-			examined++
-		}
-		return !stop && err == nil
-	})
-	if err = cmp.Or(err, readErr, ctx.Err()); err == nil && filter != nil {
-		err = filter.Finish(p.Rows)
-	}
-	return err
-}
-
-// scanTree calls visit for the rows that a page asks for, until it returns false.
-func scanTree(tree *temporary.Tree, p *Page, visit func(key, value []byte, ts hlc.Timestamp) bool) error {
-	if p.Keys == nil {
-		return tree.Scan(p.Span, p.Reverse, visit)
-	}
-	for _, key := range p.Keys {
-		if value, ts, err := tree.Get(key); err != nil || value != nil && !visit(key, value, ts) {
-			return err
-		}
-	}
-	return nil
+	budget.AddShare(op)
+	return budget.Read(ctx, temporaryRows{r.temporaryTree(), r.t.temp.ts, r.timestamp()}, op)
 }

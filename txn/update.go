@@ -39,7 +39,7 @@ func (t *Txn) Update(ctx context.Context, key []byte, f func(value []byte) []byt
 	if cap(w.value) > 2*len(w.value)+entryOverhead {
 		w.value = bytes.Clone(w.value) // only the length counts as memory
 	}
-	if err := t.admit(int64(len(w.key) + len(w.value))); err != nil {
+	if err := t.admit(int64(len(w.key)+len(w.value)), !t.opts.ReadOnly); err != nil {
 		return err
 	}
 	t.writes++

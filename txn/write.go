@@ -47,7 +47,7 @@ func (t *Txn) Write(ctx context.Context, w Write) (err error) {
 		}
 	}
 	t.db.registry.add(t)
-	if err := t.admit(int64(len(b.key) + len(b.value))); err != nil {
+	if err := t.admit(int64(len(b.key)+len(b.value)), !t.opts.ReadOnly); err != nil {
 		return err
 	}
 	if b.seq = nextSeq(&t.meta); w.Amend {
@@ -81,11 +81,11 @@ func (t *Txn) Delete(ctx context.Context, key []byte) error {
 }
 
 // admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory.
-func (t *Txn) admit(size int64) error {
+func (t *Txn) admit(size int64, writable bool) error {
 	switch {
 	case t.status != statusOpen:
 		return ErrFinished
-	case t.opts.ReadOnly:
+	case !writable:
 		return ErrReadOnly
 	case size > rowBytesMax:
 		return &kv.TooLargeError{What: "row", Size: size, Limit: rowBytesMax}

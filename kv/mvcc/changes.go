@@ -70,8 +70,8 @@ func (s *scan) scanChanges(span keys.Span) (err error) {
 				return err
 			}
 		}
-		if examined >= maxExamined {
-			s.resumeAfter(key)
+		if examined >= kv.ExaminedMax {
+			s.page.ResumeAfter(key)
 			return nil
 		}
 		valid = it.NextPrefix()
@@ -108,5 +108,5 @@ func (s *scan) emitChange(key keys.Key, value []byte, ts hlc.Timestamp, deleted 
 	} else {
 		s.rows.AppendHistory(key, value, ts, 0)
 	}
-	return s.endsPage(key)
+	return s.page.EndsAt(key)
 }

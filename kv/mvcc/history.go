@@ -128,7 +128,7 @@ func (h *historyScan) searchKeys(from hlc.Timestamp) (changed []keys.Key, err er
 		if err != nil {
 			return nil, err
 		}
-		if (len(changed) == maxPageKeys || examined >= maxExamined) && !bytes.Equal(key, h.start) {
+		if (len(changed) == maxPageKeys || examined >= kv.ExaminedMax) && !bytes.Equal(key, h.start) {
 			h.end = keys.Clone(key)
 			break
 		}

@@ -25,7 +25,7 @@ func (c *Cursor) ScanKeys(ks []keys.Key, o *ScanOptions, rows *kv.Rows) (resume 
 			break
 		}
 	}
-	return s.resume, c.finish(o, rows)
+	return s.page.Resume, s.finish()
 }
 
 // withLaterIntents adds the intents of the next keys to a conflict, as long as each of them has one. A dead coordinator can leave

@@ -19,19 +19,19 @@ type ScanOptions struct {
 	Since hlc.Timestamp
 	// Changes also returns the keys that were deleted after Since; see kv.ScanChanges. It excludes Reverse and Filter.
 	Changes bool
-	// MaxRows and MaxBytes limit the page. It ends once it has this many rows, or this many bytes in the buffer. 0 means no
-	// limit. A page has at least one row, if there is any.
+	// MaxRows, MaxBytes and Filter are as in kv.PageOptions.
 	MaxRows  int64
 	MaxBytes int64
-	// Filter, if set, determines what the page contains of each row.
-	Filter kv.RowFilter
+	Filter   kv.RowFilter
+}
+
+// SetPage sets the options that o shares with p.
+func (o *ScanOptions) SetPage(p kv.PageOptions) {
+	o.Reverse, o.MaxRows, o.MaxBytes, o.Filter = p.Reverse, p.MaxRows, p.MaxBytes, p.Filter
 }
 
 // Limits of a page that the caller does not set.
 const (
-	// maxExamined is the maximum number of keys that a scan with a filter reads for one page. Otherwise the request would hold
-	// its latches for too long.
-	maxExamined = 1 << 17
 	// maxPageIntents is the maximum number of intents in memory. If the span has more, the page ends at the last one in memory.
 	maxPageIntents = 1024
 	// maxPageCommitted is the limit for intents that are treated as versions. It is higher because no request waits for them.
@@ -64,7 +64,7 @@ type scanIntent struct {
 func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resume keys.Key, err error) {
 	s := c.beginScan(o, rows)
 	if bytes.Compare(start, end) >= 0 {
-		return nil, c.finish(o, rows)
+		return nil, s.finish()
 	}
 	if !o.NoIntents && (!o.Inconsistent || o.Txn != nil) {
 		if start, end, err = s.collectIntents(start, end); err != nil {
@@ -74,21 +74,21 @@ func (c *Cursor) Scan(start, end keys.Key, o *ScanOptions, rows *kv.Rows) (resum
 	if err := s.scanVersions(keys.Span{Start: start, End: end}); err != nil {
 		return nil, err
 	}
-	if err := c.finish(o, rows); err != nil {
+	if err := s.finish(); err != nil {
 		return nil, err
 	}
-	if s.stopped {
+	if s.page.Stopped {
 		return nil, nil
 	}
-	if s.resume == nil && s.cut {
+	if s.page.Resume == nil && s.cut {
 		// The page ended at an intent. Continue there.
 		if o.Reverse {
-			s.resume = c.setResume(start)
+			s.page.Resume = c.setResume(start)
 		} else {
-			s.resume = c.setResume(end)
+			s.page.Resume = c.setResume(end)
 		}
 	}
-	return s.resume, nil
+	return s.page.Resume, nil
 }
 
 // scanVersions reads the versions of a span, and merges them with the collected intents.
@@ -113,8 +113,8 @@ func (s *scan) scanStretch(span keys.Span, row *rowcache.Entry) (done bool, err 
 		more, err := s.scanEntry(row)
 		return !more, err
 	}
-	if span, err = s.scanCached(span); err != nil || s.ended() || isEmpty(span) {
-		return s.ended(), err
+	if span, err = s.scanCached(span); err != nil || s.page.Ended() || isEmpty(span) {
+		return s.page.Ended(), err
 	}
 	if err := s.c.open(); err != nil {
 		return false, err
@@ -125,37 +125,23 @@ func (s *scan) scanStretch(span keys.Span, row *rowcache.Entry) (done bool, err 
 	} else {
 		err = s.scanForward()
 	}
-	return s.ended(), err
+	return s.page.Ended(), err
 }
-
-func (s *scan) ended() bool { return s.stopped || s.resume != nil }
 
 // beginScan returns the state of a new page.
 func (c *Cursor) beginScan(o *ScanOptions, rows *kv.Rows) scan {
 	c.metIntents = false
-	s := scan{c: c, o: o, rows: rows, horizon: o.horizon(), rowLimit: -1, byteLimit: -1, examinedLimit: -1}
-	if o.MaxRows > 0 {
-		s.rowLimit = rows.Count + int(min(o.MaxRows, 1<<40))
-	}
-	if o.MaxBytes > 0 {
-		s.byteLimit = len(rows.Buf) + int(min(o.MaxBytes, 1<<40))
-	}
-	if o.Filter != nil {
-		o.Filter.Begin()
-		s.examinedLimit = maxExamined
-	}
-	return s
+	page := kv.BeginPage(kv.PageOptions{Reverse: o.Reverse, MaxRows: o.MaxRows, MaxBytes: o.MaxBytes, Filter: o.Filter}, rows, &c.resume)
+	return scan{c: c, o: o, rows: rows, page: page, horizon: o.horizon()}
 }
 
-func (c *Cursor) finish(o *ScanOptions, rows *kv.Rows) error {
-	if o.Filter != nil {
-		return o.Filter.Finish(rows)
-	}
-	return nil
+func (s *scan) finish() error {
+	s.c.Filtered += s.page.Examined
+	return s.page.Finish()
 }
 
-func (c *Cursor) setResume(key keys.Key, tail ...byte) keys.Key {
-	c.resume = append(append(c.resume[:0], key...), tail...)
+func (c *Cursor) setResume(key keys.Key) keys.Key {
+	c.resume = append(c.resume[:0], key...)
 	return c.resume
 }
 
@@ -164,16 +150,11 @@ type scan struct {
 	c       *Cursor
 	o       *ScanOptions
 	rows    *kv.Rows
+	page    kv.PageWriter
 	horizon hlc.Timestamp
 
-	// rowLimit and byteLimit are limits for rows.Count and len(rows.Buf). examinedLimit is the number of rows that may still be
-	// examined. Negative numbers mean no limit.
-	rowLimit, byteLimit, examinedLimit int
-
-	next    int      // index of the next intent, in scan order
-	cut     bool     // the span was shortened because it has too many intents
-	stopped bool     // the filter has ended the scan
-	resume  keys.Key // set if a limit was reached
+	next int  // index of the next intent, in scan order
+	cut  bool // the span was shortened because it has too many intents
 	// oldVersions is the number of keys for which the scan still expects more than two versions.
 	oldVersions int
 	// allVoid says that a reverse scan has found only void versions of its present key.
@@ -409,7 +390,7 @@ func (s *scan) conflictError() error {
 		if conflict := s.c.intents[k].conflict; conflict != nil {
 			e.Intents = append(e.Intents, *conflict)
 		}
-		if s.rowLimit >= 0 {
+		if s.o.MaxRows > 0 {
 			break // the page may end before the next intent
 		}
 	}
@@ -422,38 +403,7 @@ func (s *scan) emit(key keys.Key, value []byte, ts hlc.Timestamp) (done bool, er
 	if ts <= s.o.Since && ts != 0 {
 		return false, nil
 	}
-	if f := s.o.Filter; f != nil {
-		stop, err := f.Next(key, value, s.rows)
-		if err != nil {
-			return true, err
-		}
-		if stop {
-			s.stopped = true
-			return true, nil
-		}
-		s.examinedLimit--
-		s.c.Filtered++
-	} else {
-		s.rows.Append(key, value, ts)
-	}
-	return s.endsPage(key), nil
-}
-
-// endsPage reports whether the page is full after the row with this key. If so, it sets s.resume.
-func (s *scan) endsPage(key keys.Key) bool {
-	full := s.rowLimit >= 0 && s.rows.Count >= s.rowLimit || s.byteLimit >= 0 && len(s.rows.Buf) >= s.byteLimit || s.examinedLimit == 0
-	if full {
-		s.resumeAfter(key)
-	}
-	return full
-}
-
-func (s *scan) resumeAfter(key keys.Key) {
-	if s.o.Reverse {
-		s.resume = s.c.setResume(key)
-	} else {
-		s.resume = s.c.setResume(key, 0)
-	}
+	return s.page.Add(key, value, ts)
 }
 
 // scanReverse scans the iterator's bounds in descending order.

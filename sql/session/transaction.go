@@ -279,7 +279,7 @@ func (s *State) CheckWritablePlan(p *plan.Physical, st ast.Statement) error {
 	if p.ReadOnly || !s.ReadOnly() {
 		return nil
 	}
-	if !s.ReadsPast() && p.WritesOnlyTemporary() {
+	if s.Txn.AsOf == 0 && !s.InRecovery() && p.WritesOnlyTemporary() {
 		return nil
 	}
 	return s.CheckWritable(st)

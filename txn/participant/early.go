@@ -33,7 +33,7 @@ func (e *evaluation) maybeReleaseEarly() {
 
 // getUndecided answers a locking read with an undecided version. The lock does not remember it, because it may be lost.
 func (e *evaluation) getUndecided(o *kv.Op, v *replica.Undecided) {
-	e.setValueIfRoom(o, mvcc.Result{Found: true, Value: v.Value, TS: v.TS})
+	e.budget.Answer(o, v.Value, true, v.TS)
 	o.Result = kv.Undecided
 	e.req.Cache.AddPoint(o.Key, max(e.req.ReadTS, o.TS), e.reader())
 }

@@ -29,11 +29,7 @@ type evaluation struct {
 	indexed bool
 	// spansRead caches the result of deletedRead.
 	spansRead hlc.Timestamp
-	// rows and bytes are the remaining limits of the batch. Negative means no limit.
-	rows, bytes int64
-	full        bool // a limit is reached, so later scans do not start
-	// valueRoom is the number of bytes that the remaining OpGets with MaxBytes may return.
-	valueRoom int64
+	budget    kv.ReadBudget
 	// together is set if one span in the timestamp cache stands for all reads of the batch.
 	together bool
 	// spanIntents counts the intents that operations on spans have resolved.
@@ -55,12 +51,9 @@ func (p *Participant) Evaluate(ctx context.Context, req *replica.Request) error 
 	}
 	st := stateOf(req)
 	st.begin(b)
-	e := evaluation{p: p, req: req, b: b, st: st, rows: -1, bytes: -1, valueRoom: valueRoom(b)}
-	if b.MaxRows > 0 {
-		e.rows = b.MaxRows
-	}
-	if b.MaxBytes > 0 {
-		e.bytes = b.MaxBytes
+	e := evaluation{p: p, req: req, b: b, st: st, budget: kv.NewReadBudget(b.MaxRows, b.MaxBytes)}
+	for i := range b.Ops {
+		e.budget.AddShare(&b.Ops[i])
 	}
 	var err error
 	if end := b.OnePhaseCommit(); end != nil {
@@ -264,7 +257,7 @@ func (p *Participant) pointGet(req *replica.Request, o *kv.Op) error {
 	}
 	res, err := c.Get(o.Key, opt)
 	if err == nil {
-		setValue(o, res)
+		new(kv.ReadBudget).Answer(o, res.Value, res.Found, res.TS) // the operation has no limit
 		if req.Cache != nil {
 			e := evaluation{p: p, req: req, b: b, st: st}
 			req.Cache.AddPoint(o.Key, e.readUpTo(), id)
@@ -279,41 +272,6 @@ func (p *Participant) pointGet(req *replica.Request, o *kv.Op) error {
 		return e.conflict(ie)
 	}
 	return err
-}
-
-// setValue copies a result into the caller's memory.
-func setValue(o *kv.Op, res mvcc.Result) {
-	o.Found, o.TS, o.Withheld = res.Found, res.TS, 0
-	if !res.Found {
-		o.Value = nil
-		return
-	}
-	if o.Value == nil {
-		o.Value = make([]byte, 0, len(res.Value))
-	}
-	o.Value = append(o.Value[:0], res.Value...)
-}
-
-// valueRoom returns the sum of the limits of a batch's OpGets.
-func valueRoom(b *kv.Batch) (n int64) {
-	for i := range b.Ops {
-		if o := &b.Ops[i]; o.Kind == kv.OpGet {
-			n += o.MaxBytes
-		}
-	}
-	return n
-}
-
-// setValueIfRoom is like setValue, but withholds a value that exceeds the limits of the batch's OpGets.
-func (e *evaluation) setValueIfRoom(o *kv.Op, res mvcc.Result) {
-	if size := int64(len(res.Value)); o.MaxBytes > 0 && res.Found {
-		if size > e.valueRoom {
-			o.Found, o.TS, o.Value, o.Withheld = true, res.TS, nil, uint32(size)
-			return
-		}
-		e.valueRoom -= size
-	}
-	setValue(o, res)
 }
 
 // op evaluates operation i.
@@ -437,65 +395,45 @@ func (e *evaluation) scan(i int, o *kv.Op) error {
 	}
 	// Remove the rows of an earlier attempt.
 	o.Rows.Buf, o.Rows.Count = o.Rows.Buf[:e.st.bases[i].buf], e.st.bases[i].count
-	o.Resume = nil
-	if e.full {
-		if o.Reverse {
-			o.Resume = keys.Clone(o.EndKey)
-		} else {
-			o.Resume = keys.Clone(o.Key)
+	return e.budget.Scan(o, func(page kv.PageOptions) error {
+		s := &e.st.scan.ScanOptions
+		*s = mvcc.ScanOptions{Since: o.RefreshFrom}
+		s.SetPage(page)
+		switch {
+		case o.Mode == kv.ScanKeys:
+			return e.scanKeys(o, s)
+		case o.Mode == kv.ScanHistory:
+			return e.historyScan(o, s.MaxBytes)
+		case o.Mode == kv.ScanChanges:
+			return e.changesScan(o, page)
+		case o.Lock != kv.LockNone && e.b.Txn != nil:
+			return e.lockingScan(o, s)
 		}
-		return nil
-	}
+		return e.plainScan(o, page)
+	})
+}
+
+// versionReader is the kv.SpanReader of a range.
+type versionReader struct {
+	mvcc.ScanOptions
+	c *mvcc.Cursor
+}
+
+func (r *versionReader) ReadSpan(span keys.Span, page kv.PageOptions, rows *kv.Rows) (keys.Key, error) {
+	r.SetPage(page)
+	return r.c.Scan(span.Start, span.End, &r.ScanOptions, rows)
+}
+
+func (e *evaluation) plainScan(o *kv.Op, page kv.PageOptions) error {
 	s := &e.st.scan
-	*s = mvcc.ScanOptions{Reverse: o.Reverse, Since: o.RefreshFrom, MaxRows: least(o.MaxRows, e.rows), MaxBytes: least(o.MaxBytes, e.bytes), Filter: o.Filter}
-	var err error
-	switch {
-	case o.Mode == kv.ScanKeys:
-		err = e.scanKeys(o, s)
-	case o.Mode == kv.ScanHistory:
-		err = e.historyScan(o, s.MaxBytes)
-	case o.Mode == kv.ScanChanges:
-		err = e.changesScan(o, s)
-	case o.Lock != kv.LockNone && e.b.Txn != nil:
-		err = e.lockingScan(o, s)
-	default:
-		err = e.plainScan(o, s)
-	}
-	if err != nil {
-		return err
-	}
-	if e.rows >= 0 {
-		e.rows -= int64(o.Rows.Count - e.st.bases[i].count)
-		if e.rows <= 0 {
-			e.full = true
-		}
-	}
-	if e.bytes >= 0 {
-		e.bytes -= int64(len(o.Rows.Buf) - e.st.bases[i].buf)
-		if e.bytes <= 0 {
-			e.full = true
-		}
-	}
-	return nil
-}
-
-// least combines the limit of an operation (0 means none) with that of the batch (negative means none).
-func least(op, batch int64) int64 {
-	switch {
-	case batch < 0:
-		return op
-	case op == 0:
-		return batch
-	}
-	return min(op, batch)
-}
-
-func (e *evaluation) plainScan(o *kv.Op, s *mvcc.ScanOptions) error {
+	s.c = e.c
 	e.readOptions(&s.ReadOptions, e.req.ReadTS)
 	var resume keys.Key
 	err := e.pushBeforeScan(o.Span(), &s.ReadOptions)
 	if err == nil {
-		resume, err = e.scanOrSeek(o, s)
+		var sought int
+		resume, sought, err = kv.ReadPage(s, o.Span(), page, o.Rows)
+		e.c.Filtered += sought
 	}
 	if err != nil {
 		e.st.pushTS = e.outOfTheWay()

@@ -51,7 +51,7 @@ func (e *evaluation) get(i int, o *kv.Op) error {
 		}
 		return e.withNext(i, err)
 	}
-	e.setValueIfRoom(o, res)
+	e.budget.Answer(o, res.Value, res.Found, res.TS)
 	if !locking {
 		if e.req.Cache != nil && !e.together {
 			e.req.Cache.AddPoint(o.Key, e.readUpTo(), e.reader())

@@ -42,9 +42,9 @@ func (e *evaluation) mayCommit(i *mvcc.Intent) bool {
 }
 
 // changesScan evaluates an OpScan with kv.ScanChanges.
-func (e *evaluation) changesScan(o *kv.Op, s *mvcc.ScanOptions) error {
-	s.Changes = true
-	if err := e.plainScan(o, s); err != nil {
+func (e *evaluation) changesScan(o *kv.Op, page kv.PageOptions) error {
+	e.st.scan.Changes = true
+	if err := e.plainScan(o, page); err != nil {
 		return err
 	}
 	// The threshold rises before tombstones are removed, so it must be checked after the read.

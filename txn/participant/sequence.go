@@ -60,7 +60,7 @@ type request struct {
 	started bool
 
 	get  mvcc.ReadOptions
-	scan mvcc.ScanOptions
+	scan versionReader
 	rows kv.Rows
 	key  []byte
 	key2 []byte
@@ -129,7 +129,7 @@ func (st *request) reset() {
 	st.resolved, st.removed = st.resolved[:0], st.removed[:0]
 	st.met, st.undecided, st.waitingSince = nil, nil, 0
 	st.locks, st.newest = st.locks[:0], st.newest[:0]
-	st.get, st.scan = mvcc.ReadOptions{}, mvcc.ScanOptions{}
+	st.get, st.scan = mvcc.ReadOptions{}, versionReader{}
 	if cap(st.rows.Buf) > 256<<10 {
 		st.rows = kv.Rows{}
 	}

@@ -19,30 +19,31 @@ func (w *writer) changesPrimaryKey(old, row types.Row) bool {
 	})
 }
 
-// earlierWrites says whether the transaction may have written rows of a table, and whether it may have moved any. A pipeline asks before
-// it first removes a key of the table. It changes each row only once, so its own later writes cannot have given a row its old key.
+// earlierWrites says what the transaction may have done to a table before a pipeline has first removed one of its keys. A pipeline changes
+// each row once, so only those writes can have given a row its present key.
 type earlierWrites struct {
 	table       catalog.ID
 	rows, moves bool
 }
 
-// noteDeparture finds out what markDeparture needs, before the old key of a row is removed. moves says that the row may get a new key.
+// noteDeparture precedes the removal of a row's old key. moves says that the row may get another one.
 func (p *pipeline) noteDeparture(c *change, moves bool) error {
 	t, table := p.r.Txn, c.from.w.t
-	if p.began.writes.table != table.ID {
+	i, known := slices.BinarySearchFunc(p.began.writes, table.ID, func(w earlierWrites, id catalog.ID) int { return cmp.Compare(w.table, id) })
+	if !known {
 		markers := keys.Moved(keys.TablePrefix(nil, uint32(table.ID)))
-		p.began.writes = earlierWrites{
+		p.began.writes = slices.Insert(p.began.writes, i, earlierWrites{
 			table: table.ID,
 			rows:  t.MayHaveWritten(table.IndexSpan(&table.Primary), 0),
 			moves: t.MayHaveWritten(keys.Span{Start: markers, End: keys.PrefixEnd(markers)}, 0),
-		}
+		})
 	}
-	c.mayHaveMoved = p.began.writes.moves && t.MayHaveWritten(keys.Span{Start: c.key, End: keys.Next(c.key)}, 0)
-	if !moves || !p.began.writes.rows {
+	earlier := p.began.writes[i]
+	if !earlier.moves && !(moves && earlier.rows) {
 		return nil
 	}
 	own, err := t.OwnWrites(p.r.Ctx, c.key, 0)
-	c.began = own.Replaced
+	c.began, c.mayHaveMoved = own.Replaced, earlier.moves && own.Changed != 0
 	return err
 }
 

@@ -54,8 +54,8 @@ type beginning struct {
 	seq uint32
 	// ts is the timestamp of the statement's snapshot. An action does not set it.
 	ts hlc.Timestamp
-	// writes is filled in when it is first needed.
-	writes earlierWrites
+	// writes gets an entry for a table when it is first needed. It is sorted by table.
+	writes []earlierWrites
 }
 
 // queueRows is the number of changes whose keys are checked in one round.
@@ -63,7 +63,7 @@ const queueRows = 256
 
 // begin starts the statement for each of its events.
 func (p *pipeline) begin(events ...catalog.TriggerType) (err error) {
-	p.queue, p.began.writes = p.queue[:0], earlierWrites{} // a point statement reuses its pipeline, also after a panic
+	p.queue, p.began.writes = p.queue[:0], p.began.writes[:0] // a point statement reuses its pipeline, also after a panic
 	p.began.ts = p.r.Txn.ReadTimestamp()
 	if p.r.first == nil {
 		p.r.first, p.began.seq = p, p.r.Txn.Meta().Seq

@@ -91,3 +91,17 @@ reset role;
 drop role temporary_rows_user;
 discard temp;
 drop role temporary_rows_user;
+
+-- A read-only transaction may write temporary tables, also if it is deferrable.
+create table safe_source (a int);
+insert into safe_source values (1), (2);
+create temp table safe_copy (a int primary key);
+begin isolation level serializable read only deferrable;
+insert into safe_copy select a from safe_source;
+update safe_copy set a = a + 10 where a = 1;
+delete from safe_copy where a = 2;
+commit;
+table safe_copy;
+begin isolation level serializable read only deferrable;
+insert into safe_source values (3);
+rollback;
