@@ -141,9 +141,9 @@ func (r *schemaRound) step(sql string) error {
 	return err
 }
 
-// postgresFaults matches the errors with which PostgreSQL refuses valid statements: a new foreign key to a child of the table, and the
-// drop of a former partition's key once other tables inherit from it.
-var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint `)
+// postgresFaults matches the errors with which PostgreSQL refuses valid statements: a new foreign key to a child of the table, the
+// drop of a former partition's key once other tables inherit from it, and a new type if a partition has its own name for NOT NULL.
+var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint`)
 
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {

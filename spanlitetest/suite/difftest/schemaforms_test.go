@@ -35,6 +35,9 @@ var schemaNames = map[string]string{
 	"standalone":  userRelations + "('r', 'p') and not relispartition",
 	"view":        userRelations + "('v')",
 	"matview":     userRelations + "('m')",
+	// PostgreSQL names the copy of an index after the former names of its columns.
+	"copyable": userRelations + "('r', 'p') and not exists (select from pg_index join pg_attribute i on i.attrelid = indexrelid " +
+		"join pg_attribute c on c.attrelid = indrelid and c.attnum = indkey[i.attnum - 1] where indrelid = pg_class.oid and not i.attname ^@ c.attname)",
 	"indexes":     userRelations + "('i', 'I')",
 	"parent":      "select inhparent::regclass::text from pg_inherits where inhrelid = $1",
 	"index":       "select indexrelid::regclass::text from pg_index where indrelid = $1",
@@ -61,7 +64,7 @@ var schemaGrammar = map[string][]string{
 		"alter table <t> <action>",
 		"alter table <t> <action>",
 		"alter table <t> <action> , <action>{|| , <action>}",
-		"alter table <t> {rename <col> to <new>|rename constraint <constraint> to <new>|rename to <new>|<action>|<action>}",
+		"alter table <t> {rename <retypable> to <new>|rename constraint <constraint> to <new>|rename to <new>|<action>|<action>}",
 	},
 	"action": {
 		"add <new> <type>{| default <n>| not null default <n>| default <n> check (<condition>)| unique| default 1 references <tables> (id)}",
@@ -104,7 +107,7 @@ var schemaGrammar = map[string][]string{
 		"alter table <parent> detach partition <t>",
 		"create table <new> (id int, a int, b int, c text){| partition by range (id)}",
 		"create table <new> partition of <partitioned> <bound>",
-		"create table <new> {(like <t> including {all|constraints|indexes including generated})|() inherits (<t>{|, <tables>})|as table <t>}",
+		"create table <new> {(like <copyable> including {all|constraints|indexes including generated})|() inherits (<t>{|, <tables>})|as table <t>}",
 		"alter table <t> {inherit <tables>|no inherit <parent>}",
 		"{drop table <t>{| cascade}|truncate <t>{| cascade}|alter table <parent> detach partition <t>}",
 	},

@@ -400,9 +400,6 @@ func (a *Alteration) checkRetyped() error {
 		if !a.retyped[c.Name] {
 			continue
 		}
-		if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
-			return err
-		}
 		if c.Generated != nil {
 			if _, err := a.bindGenerated(c); err != nil {
 				return err
@@ -426,6 +423,9 @@ func (a *Alteration) checkRetyped() error {
 			if _, err := index.Predicate(x, bound[0]); err != nil {
 				return err
 			}
+		}
+		if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -77,9 +77,6 @@ func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
 // addPrimaryKey adds a primary key. The rows are clustered by the new key if that is possible.
 func (a *Alteration) addPrimaryKey(k *ast.TableConstraint) error {
 	t := a.T
-	if t.PrimaryKey() != nil {
-		return tabledef.MultiplePrimaryKeys(t)
-	}
 	for _, name := range k.Columns {
 		c, err := tabledef.NotNullColumn(t, tabledef.NotNullOn(name.Text))
 		if err == nil {
@@ -88,6 +85,9 @@ func (a *Alteration) addPrimaryKey(k *ast.TableConstraint) error {
 		if err != nil {
 			return err
 		}
+	}
+	if t.PrimaryKey() != nil {
+		return tabledef.MultiplePrimaryKeys(t)
 	}
 	if err := tabledef.AddKey(a.Txn, t, k); err != nil {
 		return err

@@ -84,6 +84,10 @@ insert into keyed_user values (4);
 delete from keyed where id = 2;
 select * from keyed order by id;
 
+-- Of two faults, the servers report the same one.
+create table twice (id int primary key, a int, not null a no inherit);
+alter table twice add primary key (a);
+
 -- An index over the whole row allows virtual columns.
 create table whole (a int primary key, b int);
 insert into whole values (1, 1), (2, null);
