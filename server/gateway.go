@@ -117,6 +117,10 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
+	g.sql.Observer().Blocks = func() (hit, read int64) {
+		m := c.disk.engine.Metrics()
+		return m.CacheHits, m.CacheMisses
+	}
 	g.tableWaits.sessions = g.sql
 	g.backups.Restored = g.sql.Host().Queries.Analyst.Counted
 	g.openMetrics(t, d.admin.wire)

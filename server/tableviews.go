@@ -53,7 +53,7 @@ func indexesView() *catalog.Virtual {
 				}
 				err := emit(types.Row{
 					types.NewString(t.database), types.NewString(t.schema), types.NewString(t.Name), types.NewString(x.Name),
-					types.NewBool(x.Unique), types.NewInt(int64(t.stats.IndexBytes())), types.NewInt(t.indexes.Of(t.Table, x).Scans),
+					types.NewBool(x.Unique), types.NewInt(int64(t.stats.IndexBytes(t.Table, x))), types.NewInt(t.indexes.Of(t.Table, x).Scans),
 					types.NewBool(x.Constraint != 0), types.NewOID(types.OID(t.ID)), types.NewOID(types.OID(x.OID)),
 					types.NewBool(t.Partitioned()), parent,
 				})

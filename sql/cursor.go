@@ -283,6 +283,28 @@ func (ps *portals) fetch(p *portal, st *ast.Fetch) (session.Tag, error) {
 	return tag, err
 }
 
+// fetchAll executes FETCH or MOVE for a routine. fields is not nil, even for MOVE.
+func (ps *portals) fetchAll(st *ast.Fetch) (fields []types.Field, rows []types.Row, err error) {
+	target, err := ps.cursorNamed(st.Cursor)
+	if err != nil {
+		return nil, nil, err
+	}
+	if fields = []types.Field{}; !st.Move {
+		fields = append(fields, fieldsOf(target.columns)...)
+	}
+	mem := ps.state.Memory.NewAccount()
+	defer mem.Close()
+	err = target.cursor.move(st, func(row types.Row) error {
+		if st.Move {
+			return nil
+		}
+		row = run.CloneRow(row[:len(fields)])
+		rows = append(rows, row)
+		return mem.Grow(run.RowSize(row))
+	})
+	return fields, rows, err
+}
+
 // enter marks the cursor as active until the caller calls the returned function. As in PostgreSQL, the query runs as the role that
 // fetches, not as the one that opened the cursor.
 func (c *cursor) enter() (leave func()) {

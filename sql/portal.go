@@ -133,8 +133,12 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 	p.record(s.recorder)
 	p.compiled, p.columns, p.done = nil, nil, false
 	ps.executions++
+	var denied error
 	if ps.compiled != nil {
-		if err := s.prepared.refresh(ps); err != nil {
+		// As in PostgreSQL, a write checks its privileges at Execute, and a query at Bind.
+		if err := s.prepared.refresh(ps); sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege && ps.compiled.Plan.Kind != plan.KindSelect {
+			denied = err
+		} else if err != nil {
 			return err
 		}
 		p.compiled, p.columns = ps.compiled, ps.compiled.Columns
@@ -151,6 +155,9 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 	if err := s.bindParameters(p, paramFormats, params); err != nil {
 		return err
 	}
+	if denied != nil {
+		p.compiled, p.startErr = nil, denied
+	}
 	if p.compiled != nil && p.compiled.Plan.Fit.Sketch { // an open portal must know its tables
 		c, err := s.prepared.planFor(ps, ps.stmt.AST, p.compiled, p.params)
 		if err != nil {
@@ -161,7 +168,10 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 	p.open = true
 	p.savepoints = len(s.state.Txn.Savepoints)
 	if p.name != "" {
-		s.portals.named[p.name], s.portals.unstarted[p] = p, struct{}{}
+		s.portals.named[p.name] = p
+		if denied == nil {
+			s.portals.unstarted[p] = struct{}{}
+		}
 	}
 	return nil
 }

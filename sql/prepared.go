@@ -131,10 +131,9 @@ func (all *preparedStatements) prepareText(name, text string, paramTypes []uint3
 		ps.declared = append(ps.declared, t)
 	}
 	if ps.stmt != nil && bind.Handles(ps.stmt.AST) {
-		if err := all.compile(ps); err != nil {
+		if err := all.describe(ps); err != nil {
 			return err
 		}
-		ps.described = ps.compiled.Columns
 	} else if ps.stmt != nil && ps.stmt.Params > 0 {
 		if err := all.inferParameters(ps); err != nil {
 			return err
@@ -259,7 +258,9 @@ func (s *Session) describePrepared(ps *preparedStatement) (d StatementDescriptio
 	switch {
 	case ps.compiled != nil:
 		if s.state.Txn.Block != session.BlockFailed {
-			err = s.prepared.refresh(ps)
+			if err = s.prepared.refresh(ps); sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+				err = nil // the execution reports it
+			}
 		}
 		d.Columns = ps.compiled.Columns
 		ps.described = d.Columns
@@ -313,10 +314,9 @@ func (all *preparedStatements) prepareStatement(st *ast.Prepare, source string) 
 		ps.declared = append(ps.declared, t.WithTypmod(-1)) // as in PostgreSQL, parameters have no modifiers
 	}
 	if bind.Handles(st.Query) {
-		if err := all.compile(ps); err != nil {
+		if err := all.describe(ps); err != nil {
 			return err
 		}
-		ps.described = ps.compiled.Columns
 	}
 	return all.keep(ps)
 }
@@ -381,6 +381,18 @@ func (all *preparedStatements) compile(ps *preparedStatement) (err error) {
 	}
 	ps.compiled = c
 	return nil
+}
+
+// describe compiles a new prepared statement. As in PostgreSQL, only an execution needs privileges on its tables and functions.
+func (all *preparedStatements) describe(ps *preparedStatement) error {
+	err := all.compile(ps)
+	if _, isCall := ps.stmt.AST.(*ast.Call); !isCall && sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
+		ps.compiled, err = all.planner.Describe(ps.stmt.AST, ps.declared)
+	}
+	if err == nil {
+		ps.described = ps.compiled.Columns
+	}
+	return err
 }
 
 // refresh compiles a prepared statement again if the catalog or the search path has changed. The types of its result must stay the same, because the

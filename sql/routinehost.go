@@ -83,6 +83,8 @@ func (h routineSession) Show(st *parser.Statement, args routine.Arguments) (_ []
 	case *ast.Explain:
 		columns = explainColumns(a)
 		rows, err = h.s.explain(routinePortal(st, args), a)
+	case *ast.Fetch:
+		return h.s.portals.fetchAll(a)
 	}
 	return fieldsOf(columns), rows, err
 }

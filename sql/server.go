@@ -172,7 +172,7 @@ func NewServer(cfg Config) *Server {
 	srv.journals = srv.newJournals()
 	srv.host = &host.Node{
 		Local: srv, Cluster: cfg.Cluster, Shared: srv.node, Observer: srv.observer, Queries: srv.queries, Slots: srv.slots, Jobs: cfg.Jobs,
-		Settings: cfg.Settings, Started: time.Now(),
+		Settings: cfg.Settings, Temp: cfg.Temp, Started: time.Now(),
 	}
 	srv.leaveHeap = heaplimit.Register(heaplimit.Holder{DropCaches: srv.dropCaches, CancelLargest: srv.cancelLargest, EndSessions: srv.endSessions})
 	return srv

@@ -180,7 +180,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/exec/write", "kv sql/catalog sql/catalog/partitioning sql/catalog/rowenc sql/catalog/stats sql/exec/run sql/expr sql/memory sql/plan sql/replication/journal sql/search/inverted sql/search/vectorindex sql/sqlstate sql/types txn"},
 	{"sql/exec", "kv sql/catalog sql/catalog/partitioning sql/catalog/rowenc sql/catalog/stats sql/exec/run sql/exec/scan sql/exec/write sql/expr sql/guard sql/memory sql/plan sql/search/vectorindex sql/sqlstate sql/syntax/ast sql/types txn"},
 	{"sql/replication", "kv sql/catalog sql/expr sql/replication/logical sql/replication/slot sql/catalog/rowenc sql/settings sql/sqlstate sql/types sql/replication/journal"},
-	{"sql/session", "txn/temporary sql/memory kv sql/catalog sql/catalog/lease sql/catalog/stats sql/exec/run sql/exec/write sql/expr sql/notify sql/plan sql/replication sql/settings sql/settings/hba sql/sqlstate sql/syntax/ast sql/types txn sql/replication/journal"},
+	{"sql/session", "txn/temporary sql/memory kv sql/catalog sql/catalog/lease sql/catalog/stats sql/exec/run sql/exec/write sql/expr sql/expr/builtins sql/notify sql/plan sql/replication sql/settings sql/settings/hba sql/sqlstate sql/syntax/ast sql/types txn sql/replication/journal"},
 	{"sql/session/access", "kv sql/catalog sql/catalog/sequence sql/plan sql/plan/bind sql/session sql/sqlstate sql/types txn"},
 	{"sql/catalog/largeobject", "kv sql/catalog txn sql/expr sql/session sql/session/access sql/sqlstate sql/types"},
 	{"sql/plan/explain", "sql/catalog sql/exec/run sql/expr sql/plan sql/types"},
@@ -193,7 +193,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/remote", "kv sql/catalog sql/catalog/stats sql/exec sql/exec/run sql/exec/scan sql/exec/write sql/expr sql/guard sql/observe sql/plan sql/plan/explain sql/query sql/session sql/sqlstate sql/syntax/ast sql/types txn"},
 	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/exec/write sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset sql/settings"},
 	{"sql/replication/walsender", "kv sql/catalog sql/expr sql/plan/bind sql/query sql/replication sql/replication/journal sql/replication/slot sql/session sql/sqlstate sql/types txn"},
-	{"sql/host", "kv sql/advisory sql/catalog sql/catalog/sequence sql/catalog/stats sql/catalog/system sql/expr sql/expr/sysfunc sql/extension/control sql/job sql/notify sql/observe sql/plan/bind sql/query sql/replication sql/replication/slot sql/replication/subscription sql/secret sql/session sql/session/access sql/settings sql/sqlstate sql/types sql/utility txn"},
+	{"sql/host", "kv sql/advisory sql/catalog sql/catalog/sequence sql/catalog/stats sql/catalog/system sql/exec/run sql/expr sql/expr/sysfunc sql/extension/control sql/job sql/notify sql/observe sql/plan/bind sql/query sql/replication sql/replication/slot sql/replication/subscription sql/secret sql/session sql/session/access sql/settings sql/sqlstate sql/types sql/utility txn"},
 	{"sql", "kv sql/... sql/guard txn txn/temporary"},
 
 	{"pgwire/client", ""},

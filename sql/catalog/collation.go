@@ -59,24 +59,20 @@ func (c *Collation) ByBytes() bool {
 }
 
 // UnicodeFast is the locale of CollationBuiltin with Unicode's full rules for upper and lower case.
-const UnicodeFast = "PG_UNICODE_FAST"
+const UnicodeFast = collate.UnicodeFast
 
-// Casing returns the locale by whose rules the collation converts to upper and lower case. ok is false if it converts each character
-// by itself. c may be nil.
+// Casing returns the locale by whose rules the collation converts to upper and lower case. ok is false if it has the rules of the C
+// library. c may be nil.
 func (c *Collation) Casing() (locale string, ok bool) {
-	switch {
-	case c == nil:
+	if c == nil {
 		return "", false
-	case c.Provider == CollationBuiltin:
-		return "und", c.Locale == UnicodeFast
 	}
-	return c.Locale, c.Provider == CollationICU
+	return c.Locale, c.Provider == CollationICU || c.Provider == CollationBuiltin && !c.OnlyASCII()
 }
 
-// OnlyASCII reports whether only ASCII characters are letters in the collation. The default collation knows all letters, whatever its
-// locale. c may be nil.
+// OnlyASCII reports whether only ASCII characters are letters in the collation. c may be nil.
 func (c *Collation) OnlyASCII() bool {
-	return c != nil && c.ID != CollationIDDefault && (c.Ctype == "C" || c.Ctype == "POSIX" || c.Provider == CollationBuiltin && c.Locale == "C")
+	return c != nil && (c.Provider == CollationLibc && (c.Ctype == "C" || c.Ctype == "POSIX") || c.Provider == CollationBuiltin && c.Locale == "C")
 }
 
 // HasOwnCases reports whether the collation pairs upper-case and lower-case letters in its own way, as Turkish does.
@@ -84,13 +80,17 @@ func (c *Collation) HasOwnCases() bool {
 	return c.Provider == CollationICU && collate.HasOwnCases(c.Locale)
 }
 
-// DatabaseLocale describes the default collation of a database. The fields are those of Collation. The zero value is the locale C.
+// DatabaseLocale describes the default collation of a database. The fields are those of Collation. The zero value has
+// the order of the locale C, and the letters of DefaultCtype.
 type DatabaseLocale struct {
 	Provider byte   `d:"1"`
 	Collate  string `d:"2"`
 	Ctype    string `d:"3"`
 	Locale   string `d:"4"`
 }
+
+// DefaultCtype is LC_CTYPE of the first databases of a cluster. It knows the letters of all languages.
+const DefaultCtype = "C.UTF-8"
 
 // Collation returns the default collation.
 func (l DatabaseLocale) Collation() *Collation {
@@ -106,7 +106,7 @@ func (l DatabaseLocale) SameRules(other DatabaseLocale) bool {
 	a, b := l.Collation(), other.Collation()
 	_, fullA := a.Casing()
 	_, fullB := b.Casing()
-	return a.Order() == b.Order() && fullA == fullB
+	return a.Order() == b.Order() && fullA == fullB && a.OnlyASCII() == b.OnlyASCII()
 }
 
 // TextOrder is a copy of the rules of a collation, for keys that are compared without access to the catalog. The zero value

@@ -379,7 +379,33 @@ func (c *Collection) relationOID(t nameTarget, v *Virtual) ID {
 
 // WrongKind returns the error for a relation that an operation cannot open. kind is in the singular.
 func WrongKind(name, kind string) *sqlstate.Error {
-	return sqlstate.New(sqlstate.WrongObjectType, "cannot open relation %q", name).WithDetail("This operation is not supported for %ss.", kind)
+	plural := kind + "s"
+	if kind == "index" {
+		plural = "indexes"
+	}
+	return sqlstate.New(sqlstate.WrongObjectType, "cannot open relation %q", name).WithDetail("This operation is not supported for %s.", plural)
+}
+
+// Objects finds descriptors by their IDs, and by those of their parts. Collection implements it.
+type Objects interface {
+	ByID(ID) Descriptor
+	Owner(ID) Descriptor
+}
+
+// OpenRelation returns the name of the row of pg_class with an OID, and its kind for WrongKind. If there is no such row, the error has
+// the code XX000, as in PostgreSQL.
+func OpenRelation(c Objects, id ID) (name, kind string, err error) {
+	if rel, ok := c.ByID(id).(Relation); ok {
+		return rel.Head().Name, KindName(rel), nil
+	}
+	owner := c.Owner(id)
+	if t := Written(owner); t != nil && t.IndexByOID(id) != nil {
+		return t.IndexByOID(id).Name, "index", nil
+	}
+	if t, ok := owner.(*Type); ok && t.Composite != nil && t.Class().Head().ID == id {
+		return t.Name, "composite type", nil
+	}
+	return "", "", sqlstate.New(sqlstate.InternalError, "could not open relation with OID %d", id)
 }
 
 // UndefinedRelation returns the 42P01 error for a name.

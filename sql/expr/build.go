@@ -495,11 +495,11 @@ func ScalarArrayOf(s *types.Settings, o *Operator, left, right Expr, all bool) (
 		return nil, err
 	}
 	at := types.ArrayOf(rightT)
-	if at == nil || at == rightT { // the elements of an array are never arrays
+	switch t := right.Type(); {
+	case t.IsArray() && (t.Elem.OID == rightT.OID || at == rightT && elem.OID == rightT.OID):
+		at = t // int2vector, oidvector, and arrays of a domain over an array keep their types
+	case at == nil || at == rightT: // no type has plain arrays as its elements
 		return nil, sqlstate.New(sqlstate.UndefinedObject, "could not find array type for data type %s", rightT.Plain())
-	}
-	if right.Type().IsArray() && right.Type().Elem.OID == rightT.OID {
-		at = right.Type() // int2vector and oidvector keep their types
 	}
 	a, err := castIn(s, right, at, types.CastImplicit)
 	if err != nil {

@@ -45,7 +45,7 @@ const (
 	codeInList
 	codeScalarArray
 	codeArray
-	codeASCII
+	codeVariant
 )
 
 // Encoder appends encoded expressions to Buf. It clears OK if it reaches something that cannot be encoded.
@@ -170,7 +170,7 @@ func (w *Encoder) Call(c *Call) {
 		if o := c.Op; o != nil {
 			general.Op = w.r.operator(o.Name, oidOf(o.Left), o.Right.OID)
 		}
-		w.Buf, c = append(w.Buf, codeASCII), &general
+		w.Buf, c = append(w.Buf, codeVariant, byte(slices.Index(general.Fn.Variants.of[:], c.Fn))), &general
 	}
 	if c.Op != nil {
 		w.Buf = append(w.Buf, codeOperator)
@@ -440,8 +440,9 @@ func (d *Decoder) any() Expr {
 		return &Const{T: t, Value: d.datum(t)}
 	case codeColumn:
 		return &ColumnRef{T: d.Type(), Ordinal: d.Int()}
-	case codeASCII:
-		return d.Call().InASCII()
+	case codeVariant:
+		v := min(Variant(d.byte()), variantCount-1)
+		return d.Call().In(v)
 	case codeOperator:
 		c := &Call{T: d.Type(), Op: d.op()}
 		c.Fn, c.Args = c.Op.Fn, d.Exprs()

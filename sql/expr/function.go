@@ -34,8 +34,9 @@ type Variants struct {
 	// Identity is set only for nextval. It is the variant for defaults of identity columns, which needs no privilege on the
 	// sequence. It cannot be called by name.
 	Identity *Function
-	// ascii is the variant of WithASCII, or nil. In this variant, general is the original function.
-	ascii, general *Function
+	// of has the variants that With has added. In such a variant, general is the original function.
+	of      [variantCount]*Function
+	general *Function
 }
 
 // Function is one overload of a function. It is immutable, so plans can share it.

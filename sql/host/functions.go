@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
@@ -14,6 +15,9 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
+
+// scalarBody implements a function that returns one value.
+type scalarBody = func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error)
 
 // setBody implements a function that returns a set.
 type setBody = func(*Session, *expr.EvalContext, []types.Datum) ([]types.Row, error)
@@ -31,6 +35,8 @@ var SetFunctions = map[string]setBody{
 		defer mem.Close()
 		return sysfunc.TextSearchStatistics(ec, mem.Grow, args)
 	},
+
+	"pg_ls_tmpdir() (tablespace oid) volatile returns setof (name text, size int8, modification timestamptz)": temporaryFiles,
 
 	"pg_available_extensions() returns setof (name name, default_version text, comment text)": withoutColumn(2, systemView("pg_available_extensions")),
 	"pg_available_extension_versions() returns setof (name name, version text, superuser bool, trusted bool, relocatable bool, " +
@@ -67,7 +73,7 @@ func localAbbrevs(_ *Session, ec *expr.EvalContext, _ []types.Datum) ([]types.Ro
 }
 
 // Functions has the functions that use the session's state or ask other nodes, by their signatures (see expr.SystemFunc).
-var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (types.Datum, error){
+var Functions = map[string]scalarBody{
 	"pg_notification_queue_usage() volatile returns float8": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return types.NewFloat(s.Node.Local.NotificationUsage()), nil
 	},
@@ -107,6 +113,15 @@ var Functions = map[string]func(*Session, *expr.EvalContext, []types.Datum) (typ
 	"pg_stat_statements_reset() (oid) (oid, oid) (oid, oid, int8) volatile returns void": (*Session).resetStatements,
 	"pg_extension_config_dump(regclass, text) volatile returns void":                     dumpExtensionTable,
 	"pg_reload_conf() volatile returns bool":                                             (*Session).requestReload,
+
+	"pg_stat_get_last_analyze_time(oid) returns timestamptz":     tableTime(func(u stats.TableUsage) int64 { return u.Analyzed }),
+	"pg_stat_get_analyze_count(oid) returns int8":                tableCounter(func(u stats.TableUsage) int64 { return u.Analyses }),
+	"pg_stat_get_last_autoanalyze_time(oid) returns timestamptz": tableTime(func(u stats.TableUsage) int64 { return u.AutoAnalyzed }),
+	"pg_stat_get_autoanalyze_count(oid) returns int8":            tableCounter(func(u stats.TableUsage) int64 { return u.AutoAnalyses }),
+	"pg_stat_get_last_vacuum_time(oid) returns timestamptz":      tableTime(func(u stats.TableUsage) int64 { return u.Vacuumed }),
+	"pg_stat_get_vacuum_count(oid) returns int8":                 tableCounter(func(u stats.TableUsage) int64 { return u.Vacuums }),
+	"pg_stat_get_last_autovacuum_time(oid) returns timestamptz":  tableTime(neverVacuumed),
+	"pg_stat_get_autovacuum_count(oid) returns int8":             tableCounter(neverVacuumed),
 
 	"spanlite_txn_id() volatile returns text": func(s *Session, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
 		return s.transactionName(), nil

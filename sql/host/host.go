@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog/system"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -37,6 +38,7 @@ type Node struct {
 	Jobs     *job.Runner
 	// Settings are those that the node's configuration determines.
 	Settings map[string]string
+	Temp     *run.TempSpace
 	Started  time.Time
 }
 
@@ -64,4 +66,6 @@ type Session struct {
 	Access        *access.Checker
 	Recorder      *observe.Recorder
 	Notifications *notify.Session
+
+	usage statementUsage
 }

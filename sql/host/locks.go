@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -18,7 +19,7 @@ import (
 var _ system.LockLister = (*Session)(nil)
 
 // Locks implements system.LockLister.
-func (s *Session) Locks(ctx context.Context, emit func(system.Lock) error) error {
+func (s *Session) Locks(ctx context.Context, emitLock func(system.Lock) error) error {
 	list, err := s.Node.Cluster.Waits(ctx)
 	if err != nil {
 		return err
@@ -28,7 +29,21 @@ func (s *Session) Locks(ctx context.Context, emit func(system.Lock) error) error
 		id  kv.TxnID
 	}
 	seen := map[holder]bool{}
-	listed, err := s.sessionLocks(ctx, emit)
+	all := s.Node.AllActivities(ctx)
+	databases := map[int64]catalog.ID{} // a session locks only the tables of its own database
+	for i := range all {
+		databases[int64(all[i].PID)] = catalog.ID(all[i].DatabaseID)
+	}
+	emit := func(k system.Lock) error {
+		k.Database = cmp.Or(k.Database, databases[k.PID])
+		return emitLock(k)
+	}
+	// The query has a lock on pg_locks itself in PostgreSQL, and tools rely on finding at least one row.
+	view, _ := s.State.Catalog().Source().Virtual().Relation(catalog.SchemaPgCatalog, "pg_locks")
+	if err := emit(system.Lock{Relation: view.ID, Whole: true, Database: s.State.Database, PID: int64(s.State.Args.PID), Mode: "AccessShareLock", Granted: true}); err != nil {
+		return err
+	}
+	listed, err := sessionLocks(all, emit)
 	if err != nil {
 		return err
 	}
@@ -81,9 +96,8 @@ type tableLockOf struct {
 
 // sessionLocks emits the advisory locks and table locks of all sessions, including table locks for which sessions wait. It
 // returns the set of these table locks.
-func (s *Session) sessionLocks(ctx context.Context, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
+func sessionLocks(all []observe.Activity, emit func(system.Lock) error) (map[tableLockOf]bool, error) {
 	listed := map[tableLockOf]bool{}
-	all := s.Node.AllActivities(ctx)
 	for i := range all {
 		if a := &all[i]; a.XID != 0 {
 			if err := emit(system.Lock{XID: a.XID, Txn: a.Txn, PID: int64(a.PID), Mode: "ExclusiveLock", Granted: true}); err != nil {
@@ -116,7 +130,7 @@ func (s *Session) preparedLocks(ctx context.Context, emit func(system.Lock) erro
 	for _, p := range list {
 		for _, t := range p.Tables {
 			if mode := t.LockMode(); mode != "" {
-				if err := emit(system.Lock{Relation: t.ID, Whole: true, Txn: p.ID.Short(), Mode: mode, Granted: true}); err != nil {
+				if err := emit(system.Lock{Relation: t.ID, Whole: true, Database: p.Database, Txn: p.ID.Short(), Mode: mode, Granted: true}); err != nil {
 					return err
 				}
 			}

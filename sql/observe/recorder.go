@@ -41,6 +41,10 @@ type Cluster interface {
 
 // Node has the records that the sessions of a node share. It is safe for concurrent use.
 type Node struct {
+	// Blocks returns the numbers of blocks that the node's store has found in its cache, and read from its disk. It may be nil, and
+	// must be set before the node serves.
+	Blocks func() (hit, read int64)
+
 	Metrics Metrics
 
 	cfg        Config
@@ -72,6 +76,9 @@ func (n *Node) Statistics(req StatisticsRequest) (out Statistics) {
 	out.Evictions, out.Since = n.statements.evicted()
 	if req.Usage {
 		out.Usage = n.cfg.Stats.Usage()
+		if n.Blocks != nil {
+			out.Usage.BlocksHit, out.Usage.BlocksRead = n.Blocks()
+		}
 	}
 	if req.Statements {
 		out.Statements = n.statements.all(req.Plans)

@@ -16,6 +16,8 @@ type Access struct {
 	Role catalog.ID
 	// Direct is true if the statement itself names the relation, and false if a view names it.
 	Direct bool
+	// Nested is true if the relation is in a subquery or a WITH query.
+	Nested bool
 	// Selected, Inserted and Updated are the columns that are read and written. Privileges on all of them replace a privilege on
 	// the relation. If no column is selected by name, as in count(*), a privilege on any column is enough.
 	Selected, Inserted, Updated []catalog.AttNum

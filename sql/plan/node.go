@@ -31,6 +31,8 @@ type Metadata struct {
 	// Failure is the error of an execution without such a plan, if there is no index then.
 	NeedsParams bool
 	Failure     error
+	// HasNames says that a value has the type name, and thus the collation "C".
+	HasNames bool
 }
 
 // Column describes the column with one ColID.

@@ -171,6 +171,20 @@ func (pl *Planner) Compile(st *parser.Statement, declared []*types.T) (*Plan, er
 	return c, nil
 }
 
+// Describe returns the parameters and columns of a statement, even if the role lacks the privileges to run it. The result has no
+// operators and is never fresh, so an execution compiles the statement again.
+func (pl *Planner) Describe(st ast.Statement, declared []*types.T) (*Plan, error) {
+	pc := pl.Context(pl.state.Catalog(), declared)
+	pc.ImplicitCasts, pc.Purpose, pc.NoInlining, pc.Auth.Skip = true, bind.Check, true, bind.AllChecks
+	l, err := bind.Statement(pl.state.Ctx, pc, st)
+	if err != nil {
+		return nil, err
+	}
+	c := &Plan{Plan: &plan.Physical{}, private: true, Params: l.Params, Columns: ResultColumns(l.Result), literals: types.NewLiterals(pc.Eval.Settings, nil)}
+	c.Plan.Kind, c.Plan.Params, c.Plan.Result = l.Kind, l.Params, l.Result
+	return c, nil
+}
+
 // mayBeUnknownYet reports whether an error means that a name was not found.
 func mayBeUnknownYet(err error) bool {
 	switch sqlstate.CodeOf(err) {

@@ -287,7 +287,7 @@ func (x *interpreter) open(q *plpgsql.Rows, read func(*source) error) (*source, 
 	return x.start(p, statements[0].AST, args, read)
 }
 
-// show runs EXPLAIN or SHOW. It returns nil for other statements without a plan, and an error if the function may not run such
+// show runs EXPLAIN, SHOW, FETCH or MOVE. It returns nil for other statements without a plan, and an error if the function may not run such
 // statements.
 func (x *interpreter) show(st *parser.Statement, args Arguments) (*source, error) {
 	if !x.volatile() {
@@ -412,7 +412,7 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 			if err != nil {
 				return 0, err
 			}
-			return 0, x.utility(&q.Static.Statement, args)
+			return x.utility(&q.Static.Statement, args)
 		}
 		if _, call := q.Static.AST.(*ast.Call); call {
 			return 0, x.call(q.Static)
@@ -446,7 +446,7 @@ func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (_ int64,
 		defer args.Close()
 	}
 	if !bind.Handles(st.AST) {
-		return 0, x.utility(st, args)
+		return x.utility(st, args)
 	}
 	p, err := x.plan(st, args, false)
 	if err != nil {
@@ -477,13 +477,17 @@ func (x *interpreter) finish(p Plan, st ast.Statement, args Arguments) (n int64,
 	return n, nil
 }
 
-// utility runs a statement without a plan.
-func (x *interpreter) utility(st *parser.Statement, args Arguments) error {
+// utility runs a statement without a plan, and returns the number of its rows. The routine ignores the rows themselves.
+func (x *interpreter) utility(st *parser.Statement, args Arguments) (int64, error) {
 	defer x.host.EvalContext().Suspend()()
-	if r, err := x.show(st, args); r != nil || err != nil {
-		return err // the routine ignores the rows
+	r, err := x.show(st, args)
+	switch {
+	case err != nil:
+		return 0, err
+	case r != nil:
+		return int64(len(r.ahead)), nil
 	}
-	return x.host.Utility(st, args)
+	return 0, x.host.Utility(st, args)
 }
 
 // Query implements expr.Routines.

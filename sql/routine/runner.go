@@ -118,7 +118,7 @@ func (r *Runner) CallRoutine(ec *expr.EvalContext, c *expr.Call, args []types.Da
 }
 
 // value returns a row of the last statement as a value of the result type.
-func (b *sqlBody) value(result *types.T, row types.Row) types.Datum {
+func (b *sqlStatement) value(result *types.T, row types.Row) types.Datum {
 	if result.Family != types.FamRecord || b.whole {
 		return row[0]
 	}

@@ -12,20 +12,25 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// sqlBody is a planned body in SQL.
+// sqlBody is a body in SQL. A statement is planned just before it runs, because an earlier one may create its tables.
 type sqlBody struct {
-	// statements has a nil for each statement that has no plan, such as TRUNCATE.
-	statements []Plan
-	asts       []ast.Statement
+	asts []ast.Statement
+	// statements has a nil for each statement that has not run yet, or has no plan, such as TRUNCATE.
+	statements []*sqlStatement
 	// source has the same statements with their texts, if one of them has no plan.
 	source []parser.Statement
 	// args and result are the types of the call that the plans are for.
 	args   []*types.T
 	result *types.T
-	// casts convert the columns of the last statement from their types to those of the result.
+}
+
+// sqlStatement is a planned statement of a body. It is immutable, so a recursive call can replace it while it runs.
+type sqlStatement struct {
+	plan Plan
+	// casts convert the columns from their types to those of the result. It is nil unless the statement computes the result.
 	casts    []bind.ResultCast
 	from, to []*types.T
-	// whole means that the last statement has a single column, which is the record to return.
+	// whole means that the statement has a single column, which is the record to return.
 	whole bool
 }
 
@@ -73,32 +78,22 @@ func (r *Runner) inSQL(f *catalog.Function, body func() error) error {
 	})
 }
 
-// runToLast runs the statements of a body, except for the one that computes the result. It returns the usable plan of that statement, or
-// nil if the function returns nothing.
-func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum) (b *sqlBody, last Plan, err error) {
-	b, err = r.bodyOf(f, c)
+// runToLast runs the statements of a body, except for the one that computes the result. It returns that statement with its usable
+// plan, or nil if the function returns nothing.
+func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Function, args []types.Datum) (*sqlStatement, Plan, error) {
+	b, err := r.bodyOf(f, c)
 	if err != nil {
 		return nil, nil, err
 	}
-	for i := range b.statements {
-		if b.statements[i] == nil {
+	for i, st := range b.asts {
+		if !bind.Handles(st) {
 			if err := r.runUtility(f, c, &b.source[i], args); err != nil {
 				return nil, nil, err
 			}
 			continue
 		}
-		if p := b.statements[i].Physical(); !p.ReadOnly {
-			if f.Volatility != 'v' {
-				return nil, nil, notVolatile(b.asts[i])
-			}
-			if err := r.host.CheckWritable(p, b.asts[i]); err != nil {
-				return nil, nil, err
-			}
-		}
-		p, ok, err := r.use(f, b, i, args)
-		if err != nil {
-			return nil, nil, err
-		} else if !ok { // a table has changed since the statement was planned
+		s, p, err := r.use(f, b, i, args)
+		if p == nil && err == nil { // a table has changed since the statement was planned
 			clear(r.bodies)
 			if err := r.checkArguments(f, c); err != nil {
 				return nil, nil, err
@@ -106,32 +101,50 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 			if b, err = r.bodyOf(f, c); err != nil {
 				return nil, nil, err
 			}
-			if p, ok, err = r.use(f, b, i, args); err != nil {
-				return nil, nil, err
-			} else if !ok {
-				return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
+			if s, p, err = r.use(f, b, i, args); p == nil && err == nil {
+				err = sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
 			}
 		}
-		if i == len(b.statements)-1 && c.T.OID != types.OIDVoid && b.casts != nil {
-			return b, p, nil
+		if err != nil {
+			return nil, nil, err
+		}
+		if s.casts != nil {
+			return s, p, nil
 		}
 		if err := r.runQuery(ec, f.Volatility == 'v', p, args, (*source).drain); err != nil {
 			return nil, nil, err
 		}
 	}
-	return b, nil, nil
+	return nil, nil, nil
 }
 
-// use chooses the plan of a statement for the arguments, and calls Host.Use.
-func (r *Runner) use(f *catalog.Function, b *sqlBody, i int, args []types.Datum) (p Plan, ok bool, err error) {
-	// The casts of the body fit the result of another plan only while the catalog is the same.
-	if p = b.statements[i]; p.Physical().MayGainFromParams() && r.host.Fresh(p) {
-		if p, err = r.host.Choose(p, args, b.asts[i], Binder{types: b.args, f: f}); err != nil {
-			return nil, false, err
+// use plans a statement if necessary, chooses its plan for the arguments, and calls Host.Use. The plan is nil if it is outdated.
+func (r *Runner) use(f *catalog.Function, b *sqlBody, i int, args []types.Datum) (s *sqlStatement, p Plan, err error) {
+	if s = b.statements[i]; s == nil || !r.host.Fresh(s.plan) {
+		if s, err = r.planStatement(f, b, i); err != nil {
+			return nil, nil, err
+		}
+		b.statements[i] = s
+	}
+	p = s.plan
+	if physical := p.Physical(); !physical.ReadOnly {
+		if f.Volatility != 'v' {
+			return nil, nil, notVolatile(b.asts[i])
+		}
+		if err := r.host.CheckWritable(physical, b.asts[i]); err != nil {
+			return nil, nil, err
 		}
 	}
-	ok, err = r.host.Use(p)
-	return p, ok, err
+	// The casts of the statement fit the result of another plan only while the catalog is the same.
+	if p.Physical().MayGainFromParams() && r.host.Fresh(p) {
+		if p, err = r.host.Choose(p, args, b.asts[i], Binder{types: b.args, f: f}); err != nil {
+			return nil, nil, err
+		}
+	}
+	if ok, err := r.host.Use(p); !ok || err != nil {
+		return nil, nil, err
+	}
+	return s, p, nil
 }
 
 // runUtility runs a statement without a plan. Its rows are ignored.
@@ -191,7 +204,7 @@ func (r *Runner) runQuery(ec *expr.EvalContext, volatile bool, p Plan, params []
 }
 
 // resultRow converts a row of the last statement to the types of the function's result. It reuses the memory of in.
-func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, in types.Row) (types.Row, error) {
+func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlStatement, in types.Row) (types.Row, error) {
 	out := in[:len(b.casts)]
 	for c, cast := range b.casts {
 		d := in[c]
@@ -213,69 +226,53 @@ func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlBody, in types.Row) (type
 	return out, nil
 }
 
-// bodyOf returns the planned body of a function for a call.
-func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (*sqlBody, error) {
+// bodyOf returns the body of a function for a call.
+func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (b *sqlBody, err error) {
 	key, argTypes := r.keyOf(f, c)
-	if b := r.bodies[key]; b != nil {
-		fresh := b.result.SameShape(c.T) && slices.EqualFunc(b.args, argTypes, (*types.T).SameShape)
-		for _, p := range b.statements {
-			fresh = fresh && (p == nil || r.host.Fresh(p))
-		}
-		if fresh {
-			return b, nil
-		}
+	if b := r.bodies[key]; b != nil && b.result.SameShape(c.T) && slices.EqualFunc(b.args, argTypes, (*types.T).SameShape) &&
+		!slices.ContainsFunc(b.statements, func(s *sqlStatement) bool { return s != nil && !r.host.Fresh(s.plan) }) {
+		return b, nil
 	}
-	b, err := r.planBody(f, c, argTypes)
-	if err != nil {
+	b = &sqlBody{args: argTypes, result: c.T}
+	if b.asts, err = r.host.PlanContext().Trees().Body(r.host.EvalContext().Ctx, f); err != nil {
 		return nil, err
 	}
+	if n := len(b.asts); c.T.OID != types.OIDVoid && (n == 0 || !bind.Handles(b.asts[n-1])) {
+		return nil, bind.ErrNoResult(c.T)
+	}
+	if slices.ContainsFunc(b.asts, func(st ast.Statement) bool { return !bind.Handles(st) }) {
+		if b.source, err = r.parseSQL(f.Body); err != nil {
+			return nil, err
+		}
+	}
+	b.statements = make([]*sqlStatement, len(b.asts))
 	remember(&r.bodies, key, b)
 	return b, nil
 }
 
-func (r *Runner) planBody(f *catalog.Function, c *expr.Call, argTypes []*types.T) (*sqlBody, error) {
-	pc := r.host.PlanContext()
-	b := &sqlBody{args: argTypes, result: c.T}
-	var err error
-	if b.asts, err = pc.Trees().Body(r.host.EvalContext().Ctx, f); err != nil {
+// planStatement plans the i-th statement of a body.
+func (r *Runner) planStatement(f *catalog.Function, b *sqlBody, i int) (s *sqlStatement, err error) {
+	pc := bind.RoutineContext(r.host.PlanContext(), f, b.args)
+	s = &sqlStatement{}
+	if s.plan, err = r.host.Plan(pc, b.asts[i], f.Body); err != nil {
 		return nil, err
 	}
-	pc = bind.RoutineContext(pc, f, argTypes)
-	for _, st := range b.asts {
-		if !bind.Handles(st) {
-			if b.source == nil {
-				if b.source, err = r.parseSQL(f.Body); err != nil {
-					return nil, err
-				}
-			}
-			b.statements = append(b.statements, nil)
-			continue
-		}
-		p, err := r.host.Plan(pc, st, f.Body)
-		if err != nil {
-			return nil, err
-		}
-		b.statements = append(b.statements, p)
+	if i < len(b.asts)-1 || b.result.OID == types.OIDVoid {
+		return s, nil
 	}
-	if c.T.OID == types.OIDVoid {
-		return b, nil
-	}
-	if len(b.statements) == 0 || b.statements[len(b.statements)-1] == nil {
-		return nil, bind.ErrNoResult(c.T)
-	}
-	result := b.statements[len(b.statements)-1].Physical().Result
-	if b.casts, b.whole, err = bind.RoutineCasts(pc.Catalog, f, c.T, result); err != nil {
+	result := s.plan.Physical().Result
+	if s.casts, s.whole, err = bind.RoutineCasts(pc.Catalog, f, b.result, result); err != nil {
 		return nil, err
 	}
 	for i, col := range result {
 		to := col.T
 		switch {
-		case c.T.Family != types.FamRecord, c.T.IsDomain():
-			to = c.T
-		case !b.whole && i < len(c.T.Fields):
-			to = c.T.Fields[i].Type
+		case b.result.Family != types.FamRecord, b.result.IsDomain():
+			to = b.result
+		case !s.whole && i < len(b.result.Fields):
+			to = b.result.Fields[i].Type
 		}
-		b.from, b.to = append(b.from, col.T), append(b.to, to)
+		s.from, s.to = append(s.from, col.T), append(s.to, to)
 	}
-	return b, nil
+	return s, nil
 }

@@ -15,9 +15,10 @@ type sqlSet struct {
 	call     *expr.Call
 	function *catalog.Function
 	args     []types.Datum
-	// body is nil before the first call of Next. rows is the last query, or nil if there is none.
-	body *sqlBody
-	rows *source
+	// last is the statement that computes the result, and rows its execution. Both are nil before the first call of Next.
+	last    *sqlStatement
+	rows    *source
+	started bool
 }
 
 var _ expr.LazySet = (*sqlSet)(nil)
@@ -28,7 +29,8 @@ func (s *sqlSet) All() (*expr.RowSet, error) {
 
 func (s *sqlSet) Next() (row types.Row, ok bool, err error) {
 	err = s.runner.inSQL(s.function, func() (err error) {
-		if s.body == nil {
+		if !s.started {
+			s.started = true
 			err = s.start(s.function.Volatility == 'v')
 		}
 		if s.rows == nil || err != nil {
@@ -38,21 +40,21 @@ func (s *sqlSet) Next() (row types.Row, ok bool, err error) {
 		if row, err = s.rows.next(); row == nil || err != nil {
 			return err
 		}
-		row, err = s.runner.resultRow(s.rows.cursor.Eval(), s.body, row)
+		row, err = s.runner.resultRow(s.rows.cursor.Eval(), s.last, row)
 		return err
 	})
 	if row == nil || err != nil {
 		s.Close()
 		return nil, false, err
 	}
-	return types.Row{s.body.value(s.call.T, row)}, true, nil
+	return types.Row{s.last.value(s.call.T, row)}, true, nil
 }
 
 // start runs the body up to the first row of its last query.
 func (s *sqlSet) start(volatile bool) (err error) {
 	r := s.runner
 	var last Plan
-	if s.body, last, err = r.runToLast(s.ec, s.call, s.function, s.args); last == nil || err != nil {
+	if s.last, last, err = r.runToLast(s.ec, s.call, s.function, s.args); last == nil || err != nil {
 		return err
 	}
 	s.rows, err = r.query(s.ec, volatile, last, Arguments{Values: run.CloneRow(s.args)}, func(rows *source) error {

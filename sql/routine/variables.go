@@ -50,9 +50,8 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		return x.variable(d.AliasFor)
 	}
 	v := &variable{declared: d.Name, dynamic: d.Record}
-	if len(d.LikeColumn) == 1 && !d.ArrayOfLike {
-		like, err := x.variable(d.LikeColumn[0])
-		v.dynamic = err == nil && like.dynamic
+	if like := x.named(d.LikeColumn); like != nil && !d.ArrayOfLike {
+		v.dynamic = like.dynamic
 	}
 	if !v.dynamic {
 		var err error
@@ -99,13 +98,11 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 
 // declaredType resolves the type of a declaration.
 func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
-	switch {
+	switch like := x.named(d.LikeColumn); {
+	case like != nil:
+		return like.t, nil
 	case len(d.LikeColumn) == 1:
-		v, err := x.variable(d.LikeColumn[0])
-		if err != nil {
-			return nil, sqlstate.New(sqlstate.UndefinedObject, "variable \"%s\" does not exist", d.LikeColumn[0])
-		}
-		return v.t, nil
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "variable \"%s\" does not exist", d.LikeColumn[0])
 	case d.LikeColumn != nil:
 		n := len(d.LikeColumn)
 		row, err := x.rowType(d.LikeColumn[:n-1])
@@ -150,6 +147,20 @@ func (x *interpreter) rowType(parts []string) (*types.T, error) {
 		return t, nil
 	}
 	return nil, err
+}
+
+// named returns the variable for a name, or for a label and a name. It returns nil if there is none.
+func (x *interpreter) named(parts []string) *variable {
+	if len(parts) == 1 {
+		v, _ := x.variable(parts[0])
+		return v
+	}
+	for _, v := range slices.Backward(x.vars) {
+		if len(parts) == 2 && v.label == parts[0] && v.name == parts[1] {
+			return v.variable
+		}
+	}
+	return nil
 }
 
 // variable returns the variable with a name, or the parameter with a number.

@@ -2,9 +2,11 @@ package session
 
 import (
 	"cmp"
+	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr/builtins"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -80,6 +82,13 @@ func (vs *Variables) assign(name, value string, local bool) error {
 		return vs.assignSessionUser(value, local)
 	case "role":
 		return vs.assignRole(value, local)
+	case "seed": // as in PostgreSQL, a rollback does not undo it
+		if _, err := settings.Check(name, value); err != nil {
+			return err
+		}
+		seed, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
+		vs.state.Eval.Random = builtins.Seeded(seed)
+		return nil
 	case "default_text_search_config": // the name is checked and qualified
 		id, err := vs.state.Vars.Conversion.Names.LookupReg(types.Regconfig, value)
 		if err != nil {
@@ -92,7 +101,7 @@ func (vs *Variables) assign(name, value string, local bool) error {
 
 // reset gives a variable its initial value. The caller must have called mayAssign.
 func (vs *Variables) reset(name string, local bool) error {
-	if IsTransactionVariable(name) {
+	if IsTransactionVariable(name) || strings.EqualFold(name, "seed") {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "parameter %q cannot be reset", strings.ToLower(name))
 	}
 	vars := vs.state.Vars
@@ -187,6 +196,8 @@ func (vs *Variables) Get(name string) (string, error) {
 		return settings.OnOff(readOnly), nil
 	case "transaction_deferrable":
 		return settings.OnOff(deferrable), nil
+	case "seed":
+		return "unavailable", nil
 	}
 	if v, ok := settings.Lookup(name); ok {
 		if v.Private && !vs.ReadsAllSettings() {

@@ -20,9 +20,10 @@ var flags = []struct {
 		jit_optimize_above_cost join_collapse_limit maintenance_io_concurrency max_parallel_workers max_parallel_workers_per_gather
 		min_parallel_index_scan_size min_parallel_table_scan_size parallel_leader_participation parallel_setup_cost parallel_tuple_cost
 		plan_cache_mode random_page_cost recursive_worktable_factor search_path seq_page_cost temp_buffers work_mem`)},
-	{"NO_RESET", strings.Fields(`transaction_deferrable transaction_isolation transaction_read_only`)},
-	{"NO_RESET_ALL", strings.Fields(`transaction_deferrable transaction_isolation transaction_read_only`)},
-	{"NOT_IN_SAMPLE", strings.Fields(`allow_in_place_tablespaces allow_system_table_mods application_name backtrace_functions
+	{"NO_RESET", strings.Fields(`seed transaction_deferrable transaction_isolation transaction_read_only`)},
+	{"NO_RESET_ALL", strings.Fields(`seed transaction_deferrable transaction_isolation transaction_read_only`)},
+	{"NO_SHOW_ALL", []string{"seed"}},
+	{"NOT_IN_SAMPLE", strings.Fields(`seed allow_in_place_tablespaces allow_system_table_mods application_name backtrace_functions
 		block_size data_checksums data_directory_mode debug_assertions debug_discard_caches debug_io_direct
 		debug_logical_replication_streaming debug_parallel_query huge_pages_status ignore_checksum_failure ignore_invalid_pages
 		ignore_system_indexes in_hot_standby integer_datetimes jit_debugging_support jit_dump_bitcode jit_expressions

@@ -140,6 +140,9 @@ func OfTimeZone(v Variable) Variable {
 func Register(variables []Variable) {
 	for _, v := range variables {
 		v.Hidden, v.Category = true, catOther
+		if prefix, _, _ := strings.Cut(v.Name, "."); !slices.Contains(reservedPrefixes, prefix) {
+			reservedPrefixes = append(reservedPrefixes, prefix)
+		}
 		i, _ := slices.BinarySearchFunc(table, v, compareNames)
 		table = slices.Insert(table, i, v)
 	}
@@ -152,6 +155,7 @@ func placementVariable(option, desc string) Variable {
 
 // effective contains the variables that have an effect.
 var effective = []Variable{
+	{Name: "seed", Kind: Real, Context: User, Boot: "0", Min: -1, Max: 1, Hidden: true, NoReset: true, Desc: "Sets the seed for random-number generation."},
 	{Name: "application_name", Kind: String, Context: User, Report: true, Category: "Reporting and Logging / What to Log", Desc: "Sets the application name to be reported in statistics and logs.",
 		parse: parseASCII,
 		apply: func(v *Values, s string) { v.ApplicationName = s }},

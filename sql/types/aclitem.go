@@ -76,6 +76,17 @@ func ParseACLItem(s string) (a ACLItem, err error) {
 	return a, nil
 }
 
+// parseACLItem is the input function of aclitem. The roles must exist.
+func (s *Settings) parseACLItem(text string) (Datum, error) {
+	a, err := ParseACLItem(text)
+	for _, role := range []string{a.Grantee, a.Grantor} {
+		if err == nil && role != "" && s != nil && s.Names != nil {
+			_, err = s.Names.LookupReg(Regrole, quote.Always(role))
+		}
+	}
+	return NewString(a.String()), err
+}
+
 // aclName reads the name of a role, and returns the text that follows it.
 func aclName(s string) (name, rest string, err error) {
 	s = strings.TrimLeft(s, " \t\n\r\v\f")

@@ -423,8 +423,7 @@ func ParseText(t *T, text string, s *Settings) (Datum, error) {
 	case OIDVarchar, OIDBpchar:
 		return s.CoerceTypmod(NewBytesOf(t.Family, NewString(text).Bytes()), t, false)
 	case OIDAclitem:
-		a, err := ParseACLItem(text)
-		return NewString(a.String()), err
+		return s.parseACLItem(text)
 	case OIDPgLSN:
 		return parseLSN(text)
 	case OIDPgSnapshot, OIDTxidSnap:

@@ -115,9 +115,9 @@ func localAbbrev(name string, s *Settings) (loc *time.Location, east int) {
 const abbrevLenMax = 10
 
 // SessionAbbrev returns the meaning of an abbreviation in the session's time zone. It returns nil if the default meaning applies, or if
-// name is no abbreviation. UTC and GMT always have their default meaning.
+// name is no abbreviation.
 func SessionAbbrev(name string, s *Settings) *time.Location {
-	if s.Location == time.UTC || len(name) > abbrevLenMax || strings.EqualFold(name, "utc") || strings.EqualFold(name, "gmt") {
+	if s.Location == time.UTC || len(name) > abbrevLenMax {
 		return nil
 	}
 	loc, _ := localAbbrev(strings.ToLower(name), s)

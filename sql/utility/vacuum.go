@@ -85,16 +85,27 @@ func (u *Runner) vacuumTable(id catalog.ID, st *ast.Vacuum, options map[string]b
 	if t == nil {
 		return sqlstate.New(sqlstate.UndefinedTable, "relation no longer exists"), nil
 	}
-	if t.Partitioned() {
-		return nil, nil // the planner adds up the statistics of the partitions
+	activity, now := u.Stats.Activity(t.ID), u.State.Eval.StmtTime
+	if !st.AnalyzeOnly && options["process_main"] && !t.Partitioned() {
+		if err := u.Schema.CompactVectors(ctx, t); err != nil {
+			return nil, err
+		}
+		if !options["full"] { // PostgreSQL does not count VACUUM FULL
+			activity.Vacuums.Add(1)
+			activity.Vacuumed.Store(now)
+		}
 	}
-	if !st.AnalyzeOnly && options["process_main"] {
-		err = u.Schema.CompactVectors(ctx, t)
+	if !options["analyze"] {
+		return nil, nil
 	}
-	if options["analyze"] && err == nil {
-		err = u.analyze(t)
+	if !t.Partitioned() { // for a partitioned table, the planner adds up the statistics of the partitions
+		if err := u.analyze(t); err != nil {
+			return nil, err
+		}
 	}
-	return nil, err
+	activity.Analyses.Add(1)
+	activity.Analyzed.Store(now)
+	return nil, nil
 }
 
 // vacuumFlags are the boolean options of VACUUM. Most have no effect. ANALYZE has the first two.
@@ -230,9 +241,6 @@ func (u *Runner) analyze(t *catalog.Table) error {
 		return err
 	}
 	u.Stats.Put(collected, mark)
-	a := u.Stats.Activity(t.ID)
-	a.Analyses.Add(1)
-	a.Analyzed.Store(collected.CollectedAt)
 	if t.Persistence != 't' {
 		u.Analyst.Announce()
 	}

@@ -96,7 +96,7 @@ var sourceChecks = []sourceCheck{
 	{note, "The database sorts by the locale %s. Texts that differ only in symbols or rare characters can sort differently on Spanlite.",
 		`SELECT coalesce(to_jsonb(d) ->> 'datlocale', to_jsonb(d) ->> 'daticulocale', datcollate) FROM pg_database d
 		WHERE datname = current_database() AND 'a' < 'B'::text`},
-	{note, "With the locale %s, PostgreSQL knows upper and lower case only for the letters of ASCII. Spanlite knows them for all letters.",
+	{note, "With the locale %s, the text search and citext of PostgreSQL know upper and lower case only for the letters of ASCII. Spanlite knows them for all letters.",
 		"SELECT datctype FROM pg_database WHERE datname = current_database() AND CASE getdatabaseencoding() WHEN 'UTF8' THEN upper(chr(233)) = chr(233) END"},
 	{note, "%s is not copied. Spanlite checks passwords and certificates of all clients if it has --certs-dir; its setting hba_rules can restrict them.",
 		"SELECT 'pg_hba.conf'"},

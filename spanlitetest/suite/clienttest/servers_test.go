@@ -58,7 +58,7 @@ func startPostgres(tb testing.TB) string {
 	attr, err := difftest.Unprivileged(dir)
 	require.NoError(tb, err)
 	data := filepath.Join(dir, "data")
-	initdb := exec.Command(filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "--auth=trust", "--locale=C", "--encoding=UTF8", "--no-sync")
+	initdb := exec.Command(filepath.Join(bin, "initdb"), "-D", data, "-U", "root", "--auth=trust", "--locale=C", "--lc-ctype=C.UTF-8", "--encoding=UTF8", "--no-sync")
 	initdb.SysProcAttr, initdb.Dir = attr, dir
 	out, err := initdb.CombinedOutput()
 	require.NoError(tb, err, "%s", out)

@@ -70,6 +70,22 @@ func TestConflictAfterSuspendedPortal(t *testing.T) {
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
 }
 
+// TestMissingPrivilege shows that a query fails at Bind, and a write at Execute.
+func TestMissingPrivilege(t *testing.T) {
+	p := newPair(t, "denied")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("denied")), newPeer(t, p.spanlite, shared.spanlite("denied"))
+	for _, query := range []string{"select id from t", "update t set n = 1", "insert into t values (9, 9) returning id"} {
+		for _, portal := range []string{"", "p"} {
+			steps := []protocolStep{
+				send(&pgproto3.Query{String: "begin; set local role pg_signal_backend"}),
+				send(&pgproto3.Parse{Query: query}, &pgproto3.Bind{DestinationPortal: portal}, &pgproto3.Describe{ObjectType: 'P', Name: portal},
+					&pgproto3.Execute{Portal: portal}, &pgproto3.Sync{}),
+			}
+			require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)), describeSteps(steps))
+		}
+	}
+}
+
 // TestCursorStartsPipeline shows that an Execute message for a held cursor is a statement of the implicit transaction.
 func TestCursorStartsPipeline(t *testing.T) {
 	p := newPair(t, "held")

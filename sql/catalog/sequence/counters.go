@@ -133,14 +133,14 @@ func putMark(seq *catalog.Sequence, counter, lastValue int64) kv.Op {
 
 // Of returns the sequence with an OID. It returns an error for other objects.
 func Of(coll *catalog.Collection, oid types.OID) (*catalog.Sequence, error) {
-	switch d := coll.ByID(catalog.ID(oid)).(type) {
-	case *catalog.Sequence:
-		return d, nil
-	case nil:
-		return nil, sqlstate.New(sqlstate.UndefinedTable, "could not open relation with OID %d", oid)
-	default:
-		return nil, catalog.WrongKind(d.Head().Name, catalog.KindName(d))
+	if seq, ok := coll.ByID(catalog.ID(oid)).(*catalog.Sequence); ok {
+		return seq, nil
 	}
+	name, kind, err := catalog.OpenRelation(coll, catalog.ID(oid))
+	if err != nil {
+		return nil, err
+	}
+	return nil, catalog.WrongKind(name, kind)
 }
 
 // toChange is like Of for a transaction that changes the counter. ALTER SEQUENCE and this transaction wait for each other.

@@ -21,6 +21,8 @@ type Activity struct {
 	// collections in the background. Analyzed and AutoAnalyzed are the times of the last ones, in microseconds since 2000-01-01
 	// UTC. 0 means never.
 	Analyses, AutoAnalyses, Analyzed, AutoAnalyzed atomic.Int64
+	// Vacuums and Vacuumed are like Analyses and Analyzed for VACUUM.
+	Vacuums, Vacuumed atomic.Int64
 }
 
 // ScanActivity contains the number of scans of an index by this node, since the node started.

@@ -21,6 +21,8 @@ const (
 	sampleBytesMax = 64 << 20
 	// WidthMax is the size in bytes at which a value is too large for the statistics.
 	WidthMax = 1024
+	// shortValueMax is the size up to which a value has a header of one byte in PostgreSQL.
+	shortValueMax = 127
 )
 
 // Collector computes the statistics of a table from its rows. It keeps a random sample of them (Vitter, "Random Sampling with a
@@ -240,7 +242,13 @@ func (c *Collector) column(i, target int) *Column {
 	if notNull == 0 {
 		return out
 	}
-	out.AvgWidth = float64(width) / float64(notNull)
+	// Size includes the Datum itself. A value of variable length has a header in PostgreSQL, which is longer for a long value.
+	out.AvgWidth = float64(width)/float64(notNull) - float64(types.Null.Size())
+	if t := c.table.Columns[c.cols[i]].Type; t.Len > 0 {
+		out.AvgWidth = float64(t.Len)
+	} else if out.AvgWidth++; out.AvgWidth > shortValueMax {
+		out.AvgWidth += 3
+	}
 	order := make([]int, len(values))
 	for k := range order {
 		order[k] = k

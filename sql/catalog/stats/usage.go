@@ -9,6 +9,9 @@ type Usage struct {
 	Tables    map[catalog.ID]TableUsage    `json:"tables"`
 	Indexes   []IndexUsage                 `json:"indexes"`
 	Databases map[catalog.ID]DatabaseUsage `json:"databases"`
+	// BlocksHit and BlocksRead are the numbers of blocks that the stores have found in their caches, and read from their disks.
+	BlocksHit  int64 `json:"blocks_hit"`
+	BlocksRead int64 `json:"blocks_read"`
 }
 
 // TableUsage contains the values of an Activity.
@@ -24,6 +27,8 @@ type TableUsage struct {
 	AutoAnalyses int64 `json:"auto_analyses"`
 	Analyzed     int64 `json:"analyzed"`
 	AutoAnalyzed int64 `json:"auto_analyzed"`
+	Vacuums      int64 `json:"vacuums"`
+	Vacuumed     int64 `json:"vacuumed"`
 }
 
 // LiveRows estimates the current number of rows.
@@ -65,7 +70,7 @@ func (c *Cache) Usage() *Usage {
 		}
 		u.Tables[id.(catalog.ID)] = TableUsage{
 			a.Inserted.Load(), a.Updated.Load(), a.Deleted.Load(), changed, rows, grown,
-			a.Analyses.Load(), a.AutoAnalyses.Load(), a.Analyzed.Load(), a.AutoAnalyzed.Load(),
+			a.Analyses.Load(), a.AutoAnalyses.Load(), a.Analyzed.Load(), a.AutoAnalyzed.Load(), a.Vacuums.Load(), a.Vacuumed.Load(),
 		}
 		return true
 	})
@@ -103,9 +108,13 @@ func (u *Usage) Add(o *Usage) {
 		a.AutoAnalyses += b.AutoAnalyses
 		a.Analyzed = max(a.Analyzed, b.Analyzed)
 		a.AutoAnalyzed = max(a.AutoAnalyzed, b.AutoAnalyzed)
+		a.Vacuums += b.Vacuums
+		a.Vacuumed = max(a.Vacuumed, b.Vacuumed)
 		u.Tables[id] = a
 	}
 	u.Indexes = append(u.Indexes, o.Indexes...)
+	u.BlocksHit += o.BlocksHit
+	u.BlocksRead += o.BlocksRead
 	for id, b := range o.Databases {
 		a := u.Databases[id]
 		a.Sessions += b.Sessions

@@ -156,9 +156,23 @@ func optionList(options []catalog.Param) string {
 	return "(" + strings.Join(parts, ", ") + ")"
 }
 
-// collateClause returns the COLLATE clause of a key with a leading space, or "" if the key has none or that of its column.
-func collateClause(ctx context.Context, c *catalog.Collection, t *catalog.Table, k *catalog.IndexColumn) string {
-	if k.Collation == 0 || k.Num != 0 && k.ValueType(t).CollationOf() == k.Source(t).CollationOf() {
+// sourceCollation returns the collation of the column or expression of a key, or 0 if it has none.
+func sourceCollation(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, k *catalog.IndexColumn) types.OID {
+	id := k.Source(t).CollationOf()
+	if k.Num != 0 || id == 0 {
+		return id
+	}
+	return d.Collation(ctx, c, t, k.Expr.SQL)
+}
+
+// keyCollation returns the collation by which a key compares its values, or 0 if they have none.
+func keyCollation(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, k *catalog.IndexColumn) types.OID {
+	return cmp.Or(types.OID(k.Collation), sourceCollation(ctx, c, d, t, k), k.Source(t).CollationOf())
+}
+
+// collateClause returns the COLLATE clause of a key with a leading space, or "" if the key has the collation of its column or expression.
+func collateClause(ctx context.Context, c *catalog.Collection, d Definer, t *catalog.Table, k *catalog.IndexColumn) string {
+	if k.Collation == 0 || types.OID(k.Collation) == sourceCollation(ctx, c, d, t, k) {
 		return ""
 	}
 	return " COLLATE " + CollationName(ctx, c, k.Collation)
@@ -169,7 +183,7 @@ func indexElement(ctx context.Context, c *catalog.Collection, d Definer, t *cata
 	var b strings.Builder
 	col := &x.Columns[i]
 	b.WriteString(IndexColumnDef(ctx, c, d, t, x, i+1, pretty))
-	b.WriteString(collateClause(ctx, c, t, col))
+	b.WriteString(collateClause(ctx, c, d, t, col))
 	if col.OpClass != "" {
 		b.WriteString(" " + opClassName(ctx, c, col))
 	}

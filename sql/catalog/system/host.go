@@ -59,6 +59,8 @@ type Definer interface {
 	Expr(ctx context.Context, c *catalog.Collection, t *catalog.Table, text string, target *types.T, pretty bool) string
 	// ColumnName returns the name of an index column for an expression over a row of a table.
 	ColumnName(t *catalog.Table, text string) string
+	// Collation returns the collation of an expression over a row of t, or 0 if it has none or it is unknown.
+	Collation(ctx context.Context, c *catalog.Collection, t *catalog.Table, text string) types.OID
 	// ViewQuery returns the query of a view.
 	ViewQuery(ctx context.Context, c *catalog.Collection, v *catalog.View, pretty bool) string
 	// TriggerCondition returns the WHEN condition of a trigger.
@@ -79,6 +81,10 @@ func (stored) Expr(ctx context.Context, c *catalog.Collection, _ *catalog.Table,
 
 func (stored) Rule(_ context.Context, _ *catalog.Collection, _ catalog.Relation, name string, r *catalog.Rule, _ bool) string {
 	return "CREATE RULE " + r.Name + " AS ON " + name + " DO " + strings.Join(r.Actions, "; ")
+}
+
+func (stored) Collation(context.Context, *catalog.Collection, *catalog.Table, string) types.OID {
+	return 0
 }
 
 func (stored) ColumnName(*catalog.Table, string) string { return "expr" }

@@ -16,6 +16,7 @@ type LockLister interface {
 // Lock is a row of pg_locks.
 type Lock struct {
 	Relation catalog.ID // zero if it is not a lock on a row or table
+	Database catalog.ID // of Relation
 	Whole    bool       // the lock is on the whole relation
 	Txn      string     // ID of the transaction
 	PID      int64      // 0 if unknown
@@ -63,7 +64,7 @@ func pgLocks(r *reader) {
 			row.locktype = text("transactionid")
 			row.transactionid = number(int64(k.XID))
 		} else {
-			row.relation = oid(k.Relation)
+			row.relation, row.database = oid(k.Relation), oid(k.Database)
 		}
 		if k.PID != 0 {
 			row.pid = number(k.PID)

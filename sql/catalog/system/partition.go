@@ -80,16 +80,13 @@ func InHashPartition(functions partitioning.Functions, c *catalog.Collection, pa
 	case remainder >= modulus:
 		return false, invalid("remainder for hash partition must be less than modulus")
 	}
-	rel, ok := c.ByID(parent).(catalog.Relation)
-	if owner := catalog.Written(c.Owner(parent)); !ok && owner != nil && owner.IndexByOID(parent) != nil {
-		return false, invalid("\"%s\" is not a hash partitioned table", owner.IndexByOID(parent).Name)
+	name, _, err := catalog.OpenRelation(c, parent)
+	if err != nil {
+		return false, err
 	}
-	if !ok {
-		return false, sqlstate.New(sqlstate.InternalError, "could not open relation with OID %d", parent)
-	}
-	t, ok := rel.(*catalog.Table)
+	t, ok := c.ByID(parent).(*catalog.Table)
 	if !ok || !t.Partitioned() || t.Partitioning.Strategy != catalog.PartitionByHash {
-		return false, invalid("\"%s\" is not a hash partitioned table", rel.Head().Name)
+		return false, invalid("\"%s\" is not a hash partitioned table", name)
 	}
 	keys := t.Partitioning.Keys
 	count := func() error {
@@ -200,7 +197,7 @@ func pgPartitionedTable(r *reader) {
 				x.Method = catalog.MethodHash
 			}
 			classes = append(classes, oid(cmp.Or(k.UserClass, opClassOf(x, k.OpClass, k.Type))))
-			collations = append(collations, types.NewOID(k.ValueType(t).CollationOf()))
+			collations = append(collations, types.NewOID(keyCollation(r.ctx, r.cat, r.definer(), t, k)))
 			if k.Expr != nil {
 				exprs = append(exprs, k.Expr.SQL)
 			}
@@ -240,7 +237,7 @@ func PartitionKeyDef(ctx context.Context, c *catalog.Collection, d Definer, id c
 	keys := partitionKeys(ctx, c, d, t, false)
 	for i := range keys {
 		k := &t.Partitioning.Keys[i]
-		keys[i] += collateClause(ctx, c, t, k)
+		keys[i] += collateClause(ctx, c, d, t, k)
 		if g, ok := c.ByID(k.UserClass).(*catalog.OperatorGroup); ok && !g.Default {
 			keys[i] += " " + c.QualifiedName(ctx, &g.Header)
 		} else if k.OpClass != "" {

@@ -38,7 +38,7 @@ func indexRow(r *reader, t *catalog.Table, x *catalog.Index) pgIndexRow {
 		col := &x.Columns[i]
 		key = append(key, number(int64(col.Num)))
 		c := indexColumn(t, x, i+1)
-		collations = append(collations, types.NewOID(col.ValueType(t).CollationOf()))
+		collations = append(collations, types.NewOID(keyCollation(r.ctx, r.cat, r.definer(), t, col)))
 		classes = append(classes, oid(opClassOf(x, col.OpClass, c.Type)))
 		option := int64(0)
 		if col.Desc {

@@ -50,7 +50,7 @@ func pgDatabase(r *reader) {
 			oid: oid(d.ID), datname: text(d.Name), datdba: oid(d.OwnerID()), encoding: number(encodingUTF8),
 			datlocprovider: char(cmp.Or(d.Locale.Provider, catalog.CollationLibc)), datistemplate: boolean(d.Template),
 			datallowconn: boolean(!d.NoConnections), datconnlimit: number(int64(d.ConnLimit)), dattablespace: oid(1663),
-			datcollate: text(cmp.Or(d.Locale.Collate, "C")), datctype: text(cmp.Or(d.Locale.Ctype, "C")), datacl: aclOf(r, &d.Header),
+			datcollate: text(cmp.Or(d.Locale.Collate, "C")), datctype: text(cmp.Or(d.Locale.Ctype, catalog.DefaultCtype)), datacl: aclOf(r, &d.Header),
 		}
 		if d.Locale.Provider != catalog.CollationLibc {
 			row.datlocale = textOrNull(d.Locale.Locale)

@@ -37,6 +37,7 @@ func pgReplicationSlots(r *reader) {
 			slotName: text(s.Name), plugin: text(s.Plugin), slotType: text("logical"), datoid: oid(s.Database),
 			temporary: boolean(s.Temporary), active: boolean(s.PID != 0), restartLsn: lsnOrNull(s.Restart),
 			confirmedFlushLsn: lsnOrNull(s.Confirmed), walStatus: text(s.Status), twoPhase: types.False,
+			failover: types.False, synced: types.False, // a standby has no copies of slots
 		}
 		if db := r.cat.ByID(s.Database); db != nil {
 			row.database = text(db.Head().Name)

@@ -10,7 +10,8 @@ import (
 )
 
 // This file contains the cumulative statistics (chapter 28.2 of PostgreSQL's manual): the operations on tables, indexes and
-// databases since each node started, and pg_stat_statements. Spanlite has no shared buffers, so the block counts are zero.
+// databases since each node started, and pg_stat_statements. The stores do not count blocks by table, so
+// these counts are zero.
 
 // extensionRelations are the views of the extension pg_stat_statements. They exist even if the extension is not installed (see
 // catalog.StatementStatistics). PostgreSQL assigns no fixed OIDs to them.
@@ -86,7 +87,7 @@ func pgStatTables(r *reader) {
 			relid: oid(t.ID), schemaname: text(r.cat.SchemaName(t.Schema)), relname: text(t.Name), nTupIns: number(u.Inserted),
 			nTupUpd: number(u.Updated), nTupDel: number(u.Deleted), nLiveTup: number(u.LiveRows()), nModSinceAnalyze: number(u.Changed),
 			lastAnalyze: micros(u.Analyzed), lastAutoanalyze: micros(u.AutoAnalyzed), analyzeCount: number(u.Analyses),
-			autoanalyzeCount: number(u.AutoAnalyses),
+			autoanalyzeCount: number(u.AutoAnalyses), lastVacuum: micros(u.Vacuumed), vacuumCount: number(u.Vacuums),
 		}
 		reads := indexes.Reads(t)
 		row.seqScan = number(reads.Full)
@@ -144,10 +145,14 @@ func pgStatDatabase(r *reader) {
 		return
 	}
 	u := h.Statistics().Usage()
-	const msPerMicro = 1e-3
+	const msPerMicro, rowsPerBlock = 1e-3, 64
 	each(r, func(d *catalog.Database) {
 		used := u.Databases[d.ID]
+		// The stores count the blocks of all databases together. They do not count reads from the row cache and the memtables, so
+		// the database's own rows stand for these hits. PostgreSQL would visit a block for each row that an index finds.
+		hits := u.BlocksHit + used.Fetched + (used.Returned-used.Fetched+rowsPerBlock-1)/rowsPerBlock
 		pgStatDatabaseRow{
+			blksHit: number(hits), blksRead: number(u.BlocksRead),
 			datid: oid(d.ID), datname: text(d.Name), numbackends: number(backends[d.ID]), xactCommit: number(used.Commits),
 			xactRollback: number(used.Rollbacks), tupReturned: number(used.Returned), tupFetched: number(used.Fetched),
 			tupInserted: number(used.Inserted), tupUpdated: number(used.Updated), tupDeleted: number(used.Deleted),

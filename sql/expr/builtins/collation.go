@@ -10,8 +10,6 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/types/collate"
-	"golang.org/x/text/cases"
-	"golang.org/x/text/language"
 )
 
 // casingPart is the number of bytes that are converted to another case without a check for cancellation.
@@ -30,28 +28,27 @@ func collationFunctions() []*expr.Function {
 	}
 	addKey("spanlite_collation_key", expr.MakesKey, collationKey(collate.AppendKey))
 	addKey("spanlite_collation_weights", expr.IgnoresCollation, collationKey(collate.AppendWeights))
-	for name, casing := range map[string]func(language.Tag, ...cases.Option) cases.Caser{
-		"spanlite_lower": cases.Lower, "spanlite_upper": cases.Upper, "spanlite_initcap": cases.Title,
-		"spanlite_casefold": func(language.Tag, ...cases.Option) cases.Caser { return cases.Fold() },
+	for name, casing := range map[string]func(locale string) func(string) string{
+		"spanlite_lower": lowerIn, "spanlite_upper": upperIn, "spanlite_initcap": initcapIn, "spanlite_casefold": foldIn,
 	} {
 		f = append(f, fn2(name, text, text, text, func(ec *ctx, a, locale datum) (datum, error) {
 			if err := checkRoom(ec, 3*int64(len(a.Bytes()))); err != nil {
 				return null, err
 			}
 			// Convert long texts in parts, between which the query can be cancelled. A part ends with a word.
-			convert, rest := casing(collate.Language(locale.Str())), a.Bytes()
+			convert, rest := casing(locale.Str()), a.Str()
 			var out []byte
 			for len(rest) > casingPart {
-				end := bytes.LastIndexByte(rest[:casingPart], ' ') + 1
+				end := strings.LastIndexByte(rest[:casingPart], ' ') + 1
 				if end == 0 {
 					break
 				}
-				out, rest = append(out, convert.Bytes(rest[:end])...), rest[end:]
+				out, rest = append(out, convert(rest[:end])...), rest[end:]
 				if err := ec.Canceled(); err != nil {
 					return null, err
 				}
 			}
-			return types.NewBytes(append(out, convert.Bytes(rest)...)), nil
+			return types.NewBytes(append(out, convert(rest)...)), nil
 		}))
 	}
 	recordKeys := fn1("spanlite_collation_keys", anyelement, anyelement, func(*ctx, datum) (datum, error) {

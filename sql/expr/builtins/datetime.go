@@ -12,16 +12,8 @@ import (
 )
 
 // zoneNamed finds the time zone for AT TIME ZONE and similar functions. A bare offset is west of Greenwich, as in a POSIX zone
-// name.
-//
-// These functions are immutable, and each session must compute the same index entries with them. So zoneNamed refuses an abbreviation
-// whose meaning depends on the session.
-func zoneNamed(ec *ctx, name string) (*time.Location, error) {
-	if types.SessionAbbrev(name, ec.Settings) != nil {
-		return nil, sqlstate.Unsupported("the ambiguous time zone abbreviation %q", name).
-			WithDetail("The abbreviation has its own meaning in the session's time zone %q.", ec.Location).
-			WithHint("Use the full name of a time zone.")
-	}
+// name. An abbreviation has its default meaning.
+func zoneNamed(_ *ctx, name string) (*time.Location, error) {
 	loc, ok := types.LoadZone(name)
 	if ok && name != "" && strings.IndexByte("+-0123456789", name[0]) >= 0 {
 		off, _ := types.ZoneOffset(0, loc)
@@ -33,14 +25,31 @@ func zoneNamed(ec *ctx, name string) (*time.Location, error) {
 	return loc, nil
 }
 
-// isoZoneNamed finds the time zone for make_timestamptz. An offset must have a sign. In contrast to zoneNamed, positive offsets
-// are east of Greenwich.
-func isoZoneNamed(ec *ctx, name string) (*time.Location, error) {
+// sessionZoneNamed is like zoneNamed, but an abbreviation has the meaning that it has in the session's time zone.
+func sessionZoneNamed(ec *ctx, name string) (*time.Location, error) {
 	if loc := types.SessionAbbrev(name, ec.Settings); loc != nil {
 		return loc, nil
 	}
+	return zoneNamed(ec, name)
+}
+
+// zoneFinder is zoneNamed or sessionZoneNamed.
+type zoneFinder func(*ctx, string) (*time.Location, error)
+
+// withZones returns the functions that define makes with zoneNamed. Those with sessionZoneNamed are their variants.
+func withZones(define func(zoneFinder) []*expr.Function) []*expr.Function {
+	f := define(zoneNamed)
+	for i, variant := range define(sessionZoneNamed) {
+		f[i].With(expr.SessionAbbreviations, variant)
+	}
+	return f
+}
+
+// isoZoneNamed finds the time zone for make_timestamptz. An offset must have a sign. In contrast to zoneNamed, positive offsets
+// are east of Greenwich.
+func isoZoneNamed(ec *ctx, name string) (*time.Location, error) {
 	if name == "" || strings.IndexByte("+-0123456789", name[0]) < 0 {
-		return zoneNamed(ec, name)
+		return sessionZoneNamed(ec, name)
 	}
 	if name[0] != '+' && name[0] != '-' {
 		return nil, sqlstate.New(sqlstate.InvalidParameterValue, "invalid input syntax for type %s: \"%s\"", "numeric time zone", name).
@@ -452,7 +461,16 @@ func datetimeFunctions() []*expr.Function {
 		{interval, func(_ *ctx, a, b datum) (datum, error) { return extractInterval(a.Str(), b.Interval()) }, false},
 	}
 	f := slices.Concat(
-		atTimeZone(text, func(ec *ctx, d datum) (*time.Location, error) { return zoneNamed(ec, d.Str()) }),
+		withZones(func(find zoneFinder) []*expr.Function {
+			return append(atTimeZone(text, func(ec *ctx, d datum) (*time.Location, error) { return find(ec, d.Str()) }),
+				fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(ec *ctx, a []datum) (datum, error) {
+					loc, err := find(ec, a[2].Str())
+					if err != nil {
+						return null, err
+					}
+					return truncTimestamp(a[0].Str(), a[1].Int(), loc, true)
+				}))
+		}),
 		atTimeZone(interval, func(_ *ctx, d datum) (*time.Location, error) { return zoneOfInterval(d.Interval()) }),
 	)
 	for _, e := range extracts {
@@ -517,13 +535,6 @@ func datetimeFunctions() []*expr.Function {
 		bySettings(fn2("date_trunc", timestamptz, text, timestamptz, func(ec *ctx, a, b datum) (datum, error) {
 			return truncTimestamp(a.Str(), b.Int(), ec.Location, true)
 		})),
-		fnN("date_trunc", timestamptz, args(text, timestamptz, text), func(ec *ctx, a []datum) (datum, error) {
-			loc, err := zoneNamed(ec, a[2].Str())
-			if err != nil {
-				return null, err
-			}
-			return truncTimestamp(a[0].Str(), a[1].Int(), loc, true)
-		}),
 		fn2("date_trunc", interval, text, interval, func(_ *ctx, a, b datum) (datum, error) { return truncInterval(a.Str(), b.Interval()) }),
 		fnN("date_bin", timestamp, args(interval, timestamp, timestamp), func(_ *ctx, a []datum) (datum, error) {
 			return dateBin(a[0].Interval(), a[1].Int(), a[2].Int())

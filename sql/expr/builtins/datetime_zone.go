@@ -14,10 +14,10 @@ func zonedFunctions() []*expr.Function {
 		f = append(f, bySettings(fn1(at.Name, at.Ret, at.Args[1], func(ec *ctx, a datum) (datum, error) { return at.Fn2(ec, null, a) })))
 	}
 	for name, subtract := range map[string]bool{"date_add": false, "date_subtract": true} {
-		add := func(ec *ctx, a []datum) (_ datum, err error) {
+		add := func(ec *ctx, a []datum, find zoneFinder) (_ datum, err error) {
 			settings, v := *ec.Settings, a[1].Interval()
 			if len(a) > 2 {
-				settings.Location, err = zoneNamed(ec, a[2].Str())
+				settings.Location, err = find(ec, a[2].Str())
 			}
 			if err == nil && subtract {
 				v, err = v.Neg()
@@ -27,7 +27,10 @@ func zonedFunctions() []*expr.Function {
 			}
 			return newTS(types.AddIntervalTZ(a[0].Int(), v, &settings))
 		}
-		f = append(f, bySettings(fnN(name, timestamptz, args(timestamptz, interval), add)), fnN(name, timestamptz, args(timestamptz, interval, text), add))
+		f = append(f, bySettings(fnN(name, timestamptz, args(timestamptz, interval), func(ec *ctx, a []datum) (datum, error) { return add(ec, a, nil) })))
+		f = append(f, withZones(func(find zoneFinder) []*expr.Function {
+			return []*expr.Function{fnN(name, timestamptz, args(timestamptz, interval, text), func(ec *ctx, a []datum) (datum, error) { return add(ec, a, find) })}
+		})...)
 	}
 	return f
 }

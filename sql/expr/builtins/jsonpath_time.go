@@ -3,6 +3,7 @@ package builtins
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -17,14 +18,14 @@ import (
 type pathTime struct {
 	t *types.T
 	// local is the value without its time zone, in microseconds since 2000-01-01. For times of day, it is in microseconds since
-	// midnight.
+	// midnight. For dates, it is in days, because they reach further than timestamps.
 	local int64
 	// offset is the offset in seconds east of Greenwich, for types with a time zone.
 	offset int
 }
 
 // isoTime matches the formats that datetime() accepts without a template.
-var isoTime = regexp.MustCompile(`^(?:(-?\d{1,6})-(\d\d?)-(\d\d?))?(?:(^|[ T])(\d\d?):(\d\d?):(\d\d?)(\.\d{1,6})?( ?[+-]\d\d?(?::?\d\d)?|[A-Za-z]{1,5})?)?$`)
+var isoTime = regexp.MustCompile(`^(?:([+-]?\d{1,9})-(\d\d?)-(\d\d?))?(?:(^|[ T])(\d\d?):(\d\d?):(\d\d?)(\.\d{1,6})?( ?[+-]\d\d?(?::?\d\d)?|[A-Za-z]{1,5})?)?$`)
 
 func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 	if n.HasTemplate {
@@ -43,11 +44,6 @@ func (r *pathRun) parseTime(n *jsonpath.Node, s string) (*pathTime, error) {
 			year, era = max(-year, 1), " BC"
 		}
 		local = fmt.Sprintf("%04d", year) + strings.Replace(local[len(m[1]):], "T", " ", 1)
-	}
-	if t == date { // pathTime cannot hold the dates after the last timestamp
-		if _, err := types.ParseText(timestamp, local+era, r.ec.Settings); err != nil {
-			return nil, errTimeFormat(n, s)
-		}
 	}
 	d, err := types.ParseText(t, local+zone+era, r.ec.Settings)
 	if err != nil {
@@ -119,6 +115,13 @@ func (r *pathRun) parseTimeBy(template, s string) (*pathTime, error) {
 	if err != nil {
 		return nil, softError{err}
 	}
+	if !hasTime {
+		days, err := types.CheckDate(types.DaysFromCivil(p.clock.Year, p.clock.Month, p.clock.Day), p.text)
+		if err != nil {
+			return nil, softError{err}
+		}
+		return &pathTime{t: date, local: days}, nil
+	}
 	local, err := p.local()
 	if err != nil {
 		return nil, softError{err}
@@ -127,29 +130,29 @@ func (r *pathRun) parseTimeBy(template, s string) (*pathTime, error) {
 		_, local = types.SplitTimestamp(local)
 	}
 	offset, _ := p.offset()
-	if !hasTime {
-		offset = 0
-	}
 	return &pathTime{t: timeType(hasDate, hasTime, hasZone), local: local, offset: offset}, nil
 }
 
 // pathTimeOf is the inverse of datum. A timestamp with time zone gets the offset 0.
 func pathTimeOf(t *types.T, d datum) *pathTime {
-	switch t {
-	case date:
-		return &pathTime{t: t, local: d.Int() * types.MicrosPerDay}
-	case timetz:
+	if t == timetz {
 		return &pathTime{t: t, local: d.TimeTZ().Micros, offset: -int(d.TimeTZ().Zone)}
 	}
 	return &pathTime{t: t, local: d.Int()}
 }
 
+// micros returns local in microseconds. A date after the last timestamp becomes a time that is later than all timestamps.
+func (t *pathTime) micros() int64 {
+	const lateDay = math.MaxInt64/types.MicrosPerDay - 2 // leaves room for the offset of a zone
+	if t.t == date {
+		return max(min(t.local, lateDay), -lateDay) * types.MicrosPerDay
+	}
+	return t.local
+}
+
 // datum returns the time as a value of its type.
 func (t *pathTime) datum() datum {
-	switch t.t {
-	case date:
-		return types.NewInt(t.local / types.MicrosPerDay)
-	case timetz:
+	if t.t == timetz {
 		return types.NewTimeTZ(types.TimeTZ{Micros: t.local, Zone: int32(-t.offset)})
 	}
 	return types.NewInt(t.local - int64(t.offset)*types.MicrosPerSecond)
@@ -183,8 +186,11 @@ func (r *pathRun) compareTimes(a, b *pathTime) (order int, ok bool, err error) {
 	if clock(a) != clock(b) {
 		return 0, false, nil
 	}
-	if !zoned(a) && !zoned(b) {
+	if a.t == date && b.t == date {
 		return cmp.Compare(a.local, b.local), true, nil
+	}
+	if !zoned(a) && !zoned(b) {
+		return cmp.Compare(a.micros(), b.micros()), true, nil
 	}
 	offset := func(t *pathTime) int {
 		if zoned(t) {
@@ -197,7 +203,7 @@ func (r *pathRun) compareTimes(a, b *pathTime) (order int, ok bool, err error) {
 		if zoned(t) || clock(t) {
 			return t.local - int64(offset(t))*types.MicrosPerSecond
 		}
-		return types.FromLocal(t.local, r.ec.Location)
+		return types.FromLocal(t.micros(), r.ec.Location)
 	}
 	for _, pair := range [][2]*pathTime{{a, b}, {b, a}} {
 		if !zoned(pair[0]) && !r.tz {

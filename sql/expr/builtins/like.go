@@ -220,7 +220,7 @@ func likeOperators() []*expr.Operator {
 			o.Fn.Batch = likeKernel(fold, not)
 		}
 		if fold {
-			o.Fn.WithASCII(fn2(name, boolean, l, r, asciiILikeFn(not)))
+			o.Fn.With(expr.ASCIILetters, fn2(name, boolean, l, r, asciiILikeFn(not)))
 		}
 		o.Negator = negatedLike[name]
 		ops = append(ops, o)

@@ -29,7 +29,7 @@ func randomFunctions() []*expr.Function {
 			if x := a.Float(); !(x >= -1 && x <= 1) {
 				return null, errArgument("setseed parameter %s is out of allowed range [-1,1]", strconv.FormatFloat(x, 'g', 6, 64))
 			}
-			ec.Random = seeded(a.Float())
+			ec.Random = Seeded(a.Float())
 			return str(""), nil
 		})),
 		expr.Nondeterministic(fn0("random", float8, func(ec *ctx) (datum, error) { return types.NewFloat(generatorOf(ec).fraction()), nil })),
@@ -48,8 +48,8 @@ func generatorOf(ec *ctx) generator {
 	return rand.Uint64
 }
 
-// seeded returns the generator for setseed: xoroshiro128** seeded by splitmix64 (Blackman and Vigna).
-func seeded(seed float64) generator {
+// Seeded returns the generator for setseed: xoroshiro128** seeded by splitmix64 (Blackman and Vigna).
+func Seeded(seed float64) func() uint64 {
 	state := uint64(int64(seed * (1<<52 - 1)))
 	split := func() uint64 {
 		state += 0x9e3779b97f4a7c15

@@ -66,7 +66,8 @@ func regexpOperators() []*expr.Operator {
 				return o
 			}
 			o := define(regex.Flags{Fold: m.fold})
-			o.Fn.WithASCII(define(regex.Flags{Fold: m.fold, ASCII: true}).Fn)
+			o.Fn.With(expr.ASCIILetters, define(regex.Flags{Fold: m.fold, ASCII: true}).Fn)
+			o.Fn.With(expr.UnicodeClasses, define(regex.Flags{Fold: m.fold, Unicode: true}).Fn)
 			o.Negator, o.Fn.UsesCollation = negator[opName], expr.MatchesRegexp
 			ops = append(ops, o)
 		}
@@ -74,8 +75,8 @@ func regexpOperators() []*expr.Operator {
 	return ops
 }
 
-// regexps defines the functions with regular expressions for one value of regex.Flags.ASCII.
-type regexps struct{ ascii bool }
+// regexps defines the functions with regular expressions for one value of regex.Flags.ASCII and Unicode.
+type regexps struct{ ascii, unicode bool }
 
 // reArgs reads the pattern and the optional flags of a call.
 func (r regexps) reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, allowGlobal bool) (*regex.Regexp, reFlags, error) {
@@ -87,7 +88,7 @@ func (r regexps) reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, a
 	if err != nil {
 		return nil, f, err
 	}
-	f.ASCII = r.ascii
+	f.ASCII, f.Unicode = r.ascii, r.unicode
 	re, err := compile(ec, a[patternAt].Str(), f.Flags)
 	return re, f, err
 }
@@ -220,8 +221,9 @@ func errParameter(name string, d datum) error {
 
 func regexpFunctions() []*expr.Function {
 	f := regexps{}.functions()
-	for i, variant := range (regexps{ascii: true}).functions() {
-		f[i].WithASCII(variant)
+	ascii, unicode := regexps{ascii: true}.functions(), regexps{unicode: true}.functions()
+	for i := range f {
+		f[i].With(expr.ASCIILetters, ascii[i]).With(expr.UnicodeClasses, unicode[i])
 	}
 	return f
 }
@@ -327,7 +329,7 @@ func (r regexps) functions() []*expr.Function {
 		return types.NewInt(n), err
 	}
 	substrPattern := func(ec *ctx, a, b datum) (datum, error) {
-		re, err := compile(ec, b.Str(), regex.Flags{ASCII: r.ascii})
+		re, err := compile(ec, b.Str(), regex.Flags{ASCII: r.ascii, Unicode: r.unicode})
 		if err != nil {
 			return null, err
 		}

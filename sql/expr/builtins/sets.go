@@ -134,7 +134,7 @@ func seriesTime(tz bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 		at, stop, by := a[0].Int(), a[1].Int(), a[2].Interval()
 		settings := *ec.Settings
 		if len(a) > 3 {
-			loc, err := zoneNamed(ec, a[3].Str())
+			loc, err := sessionZoneNamed(ec, a[3].Str())
 			if err != nil {
 				return nil, err
 			}

@@ -17,7 +17,7 @@ func unicodeFunctions() []*expr.Function {
 	unassigned := func(r rune) bool { return r > unicode.MaxLatin1 && unicode.Is(unicode.Cn, r) }
 	return []*expr.Function{
 		version("unicode_version", unicode.Version), version("icu_unicode_version", cases.UnicodeVersion),
-		collated(expr.ConvertsCase, "spanlite_casefold", textMap("casefold", strings.ToLower).WithASCII(textMap("casefold", lowerASCII))), // as in PostgreSQL, only the collations of ICU fold more than lower does
+		collated(expr.ConvertsCase, "spanlite_casefold", textMap("casefold", strings.ToLower).With(expr.ASCIILetters, textMap("casefold", lowerASCII))), // as in PostgreSQL, only the collations of ICU fold more than lower does
 		fn1("unicode_assigned", boolean, text, func(ec *ctx, a datum) (datum, error) {
 			all := true
 			err := eachPiece(ec, a.Str(), func(piece string) { all = all && !strings.ContainsFunc(piece, unassigned) })

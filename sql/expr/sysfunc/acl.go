@@ -2,11 +2,13 @@ package sysfunc
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -73,11 +75,42 @@ func (c *call) makeACLItem() (types.Datum, error) {
 	return textDatum(a.String()), nil
 }
 
+// builtinGrants returns the grants of a built-in object. Its owner has all privileges, and the role users has some. 0 is PUBLIC.
+func builtinGrants(all uint32, users catalog.ID, some uint32) []catalog.Grant {
+	grants := []catalog.Grant{{Grantee: catalog.RoleRoot, Grantor: catalog.RoleRoot, Privileges: all}}
+	if users != catalog.RoleRoot {
+		grants = append(grants, catalog.Grant{Grantee: users, Grantor: catalog.RoleRoot, Privileges: some})
+	}
+	return grants
+}
+
+// objectCatalogs are the classes of objects that pg_get_acl accepts.
+var objectCatalogs = strings.Fields(`pg_am pg_amop pg_amproc pg_auth_members pg_authid pg_cast pg_class pg_collation pg_constraint
+	pg_conversion pg_database pg_default_acl pg_event_trigger pg_extension pg_foreign_data_wrapper pg_foreign_server pg_language
+	pg_largeobject pg_largeobject_metadata pg_namespace pg_opclass pg_operator pg_opfamily pg_policy pg_proc pg_publication pg_rewrite
+	pg_statistic_ext pg_subscription pg_tablespace pg_transform pg_trigger pg_ts_config pg_ts_dict pg_ts_parser pg_ts_template pg_type
+	pg_user_mapping`)
+
 // getACL implements pg_get_acl(classid, objid, objsubid).
 func (c *call) getACL() (types.Datum, error) {
 	class, ok := c.coll.ByID(c.id(0)).(*catalog.Virtual)
-	if !ok {
+	switch {
+	case c.id(0) == 0 && c.id(1) == 0:
 		return null, nil
+	case !ok || !slices.Contains(objectCatalogs, class.Name):
+		return null, sqlstate.New(sqlstate.InternalError, "unrecognized class ID: %d", c.id(0))
+	}
+	roleName := func(id catalog.ID) string { return roleNameOf(c.coll, id) }
+	if callers := system.BuiltinCallers(c.args[1].OID()); callers != 0 && class.Name == "pg_proc" {
+		return catalog.ACLArray(builtinGrants(catalog.PrivExecute, callers, catalog.PrivExecute), 0, roleName), nil
+	}
+	if v, ok := c.coll.ByID(c.id(1)).(*catalog.Virtual); ok && class.Name == "pg_class" {
+		public := uint32(catalog.PrivSelect)
+		if v.Name == "pg_settings" {
+			public |= catalog.PrivUpdate
+		}
+		grants := builtinGrants(catalog.AllPrivileges(catalog.KindTable), v.Readers, public)
+		return catalog.ACLArray(grants, catalog.AttNum(c.args[2].Int()), roleName), nil
 	}
 	var d catalog.Descriptor
 	switch id := c.id(1); class.Name {
@@ -102,7 +135,7 @@ func (c *call) getACL() (types.Datum, error) {
 	if class.Name == "pg_class" {
 		column = catalog.AttNum(c.args[2].Int())
 	}
-	return catalog.ACLArray(d.Head().Grants, column, func(id catalog.ID) string { return roleNameOf(c.coll, id) }), nil
+	return catalog.ACLArray(d.Head().Grants, column, roleName), nil
 }
 
 // aclExplode implements aclexplode(acl). It returns a row (grantor, grantee, privilege_type, is_grantable) for every privilege.

@@ -42,6 +42,12 @@ func readable(text string, err error) string {
 	return text
 }
 
+// Collation implements system.Definer.
+func (d Definitions) Collation(ctx context.Context, coll *catalog.Collection, t *catalog.Table, text string) types.OID {
+	id, _ := bind.StoredCollation(ctx, d.host.PlanContext(coll), t, text) // the catalogs stay readable if the tree is damaged
+	return id
+}
+
 // ViewQuery implements system.Definer.
 func (d Definitions) ViewQuery(ctx context.Context, coll *catalog.Collection, v *catalog.View, pretty bool) string {
 	return readable(d.printer(coll, pretty).View(ctx, v))

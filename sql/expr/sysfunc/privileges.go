@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -193,6 +194,10 @@ func (c *call) privilegeObject(coll *catalog.Collection, kind string, arg types.
 			id, err = c.names().LookupReg(types.Regprocedure, arg.Str())
 		}
 		if id < types.OID(catalog.FirstUserID) {
+			if callers := system.BuiltinCallers(id); callers != 0 {
+				grants := builtinGrants(catalog.PrivExecute, callers, catalog.PrivExecute)
+				return &catalog.Function{Header: catalog.Header{ID: catalog.ID(id), Owner: catalog.RoleRoot, Grants: grants}}, false, err
+			}
 			return nil, true, err
 		}
 	case "parameter":

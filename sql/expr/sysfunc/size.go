@@ -34,7 +34,9 @@ func relationSize(parts int) body {
 			if !ok {
 				return null, nil
 			}
-			sum = c.host.TableStats(c.ec.Ctx, t.ID).IndexBytes()
+			if x := t.IndexByOID(c.id(0)); x != nil && parts&ofTable != 0 {
+				sum = c.host.TableStats(c.ec.Ctx, t.ID).IndexBytes(t, x)
+			}
 		}
 		return types.NewInt(int64(sum)), nil
 	}
@@ -72,7 +74,7 @@ func (c *call) sizeOfTables(objects iter.Seq[catalog.Descriptor], database catal
 	for d := range objects {
 		if t, ok := d.(*catalog.Table); ok && (database == 0 || t.Database == database) {
 			st := c.host.TableStats(c.ec.Ctx, t.ID)
-			sum += st.Bytes() + st.IndexBytes()
+			sum += st.Bytes() + st.AllIndexBytes(t)
 		}
 	}
 	return types.NewInt(int64(sum))

@@ -12,6 +12,7 @@ import (
 // Extension describes btree_gist.
 var Extension = &extension.Extension{
 	Name: "btree_gist", Version: "1.8", Earlier: "1.7", Comment: "support for indexing common datatypes in GiST",
+	Functions: distanceFunctions,
 	Operators: distanceOperators,
 	Classes: inverted.ScalarClasses(catalog.MethodGiST, map[string]*types.T{
 		"gist_bit_ops": types.Bit, "gist_bool_ops": types.Bool, "gist_bpchar_ops": types.Bpchar, "gist_bytea_ops": types.Bytea,

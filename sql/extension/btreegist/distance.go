@@ -30,6 +30,13 @@ func distanceOperators() []*expr.Operator {
 	return out
 }
 
+func distanceFunctions() (functions []*expr.Function) {
+	for _, o := range distanceOperators() {
+		functions = append(functions, o.Fn)
+	}
+	return functions
+}
+
 // distance returns the operator <-> for the operand type of minus.
 func distance(minus *expr.Operator) *expr.Operator {
 	t := minus.Left

@@ -1,6 +1,7 @@
 package citext
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -23,12 +24,22 @@ func operators() []*expr.Operator {
 	return ops
 }
 
-// matchOperator returns an operator for LIKE or regular expressions. It calls the case-insensitive operator for text, whose name
-// ends with *.
+// matchFunctions has the names of the functions behind LIKE and the regular expression operators.
+var matchFunctions = map[string]string{"~~": "texticlike", "!~~": "texticnlike", "~": "texticregexeq", "!~": "texticregexne"}
+
+// matchFunction returns the function of an operator for LIKE or regular expressions. It calls the case-insensitive operator for text,
+// whose name ends with *.
+func matchFunction(operator string, right *types.T) *expr.Function {
+	operator = strings.TrimSuffix(operator, "*")
+	forText, _ := builtins.Registry().FindOperator(operator+"*", types.Text, types.Text)
+	define := func(f *expr.Function) *expr.Function {
+		return expr.Func2(matchFunctions[operator], types.Bool, citext, right, f.Fn2)
+	}
+	return define(forText.Fn).With(expr.ASCIILetters, define(forText.Fn.In(expr.ASCIILetters)))
+}
+
 func matchOperator(name, negator string, right *types.T) *expr.Operator {
-	forText, _ := builtins.Registry().FindOperator(strings.TrimSuffix(name, "*")+"*", types.Text, types.Text)
-	o := expr.Infix(name, citext, right, types.Bool, forText.Fn.Fn2)
-	o.Fn.WithASCII(expr.Func2(name, types.Bool, citext, right, forText.Fn.InASCII().Fn2))
+	o := expr.OperatorFor(name, "", matchFunction(name, right))
 	o.Negator = negator
 	return o
 }
@@ -55,7 +66,10 @@ func compareLower(a, b types.Datum) int {
 // comparisons returns the functions behind the operators and operator classes of citext.
 func comparisons() []*expr.Function {
 	var fs []*expr.Function
-	for _, c := range patternComparisons {
+	for _, c := range slices.Concat(patternComparisons, []comparison{
+		{"citext_eq", "=", expr.CmpEQ}, {"citext_ne", "<>", expr.CmpNE}, {"citext_lt", "<", expr.CmpLT},
+		{"citext_le", "<=", expr.CmpLE}, {"citext_gt", ">", expr.CmpGT}, {"citext_ge", ">=", expr.CmpGE},
+	}) {
 		fs = append(fs, expr.Func2(c.function, types.Bool, citext, citext, c.holds))
 	}
 	for _, name := range []string{"citext_cmp", "citext_pattern_cmp"} {
@@ -84,5 +98,9 @@ func comparisons() []*expr.Function {
 }
 
 func functions() []*expr.Function {
-	return slices.Concat(comparisons(), builtins.MinMax(citext), regexpFunctions(), stringFunctions())
+	var matches []*expr.Function
+	for _, operator := range slices.Sorted(maps.Keys(matchFunctions)) {
+		matches = append(matches, matchFunction(operator, citext), matchFunction(operator, types.Text))
+	}
+	return slices.Concat(comparisons(), matches, builtins.MinMax(citext), regexpFunctions(), stringFunctions())
 }

@@ -4,6 +4,7 @@ import (
 	_ "embed"
 	"errors"
 	"io/fs"
+	"regexp"
 	"strings"
 	"sync"
 	"unicode/utf8"
@@ -46,12 +47,22 @@ func newDictionary(in *language.Input) (*language.Dictionary, error) {
 	return &language.Dictionary{Lookup: r.lookup}, err
 }
 
+// quoted matches a replacement in quotes, which may contain spaces.
+var quoted = regexp.MustCompile(`^"((?:[^"]|"")*)"$`)
+
 // readRules reads lines with a part and its replacement. A part without a replacement is deleted from texts. Other lines are ignored.
 func readRules(file textsearch.File, step textsearch.Step) (*rules, error) {
 	r := &rules{replacements: map[string]string{}}
 	return r, file.EachLine(step, func(line string) error {
-		if fields := strings.Fields(line); len(fields) == 1 || len(fields) == 2 {
-			r.add(fields[0], strings.Join(fields[1:], ""))
+		fields := strings.Fields(line)
+		if len(fields) == 0 {
+			return nil
+		}
+		rest := strings.TrimSpace(strings.TrimPrefix(strings.TrimSpace(line), fields[0]))
+		if m := quoted.FindStringSubmatch(rest); m != nil {
+			r.add(fields[0], strings.ReplaceAll(m[1], `""`, `"`))
+		} else if len(fields) <= 2 && !strings.HasPrefix(rest, `"`) {
+			r.add(fields[0], rest)
 		}
 		return nil
 	})

@@ -37,7 +37,10 @@ var (
 	probes           = intSetting("ivfflat.probes", "1", 32768, "Sets the effort of a search.")
 	ivfflatIterative = iterativeScanSetting("ivfflat", "relaxed_order")
 
-	indexSettings = []settings.Variable{efSearch, hnswIterative, maxScanTuples, probes, ivfflatIterative}
+	indexSettings = []settings.Variable{efSearch, hnswIterative, maxScanTuples, probes, ivfflatIterative,
+		{Name: "hnsw.scan_mem_multiplier", Kind: settings.Real, Context: settings.User, Boot: "1", Min: 1, Max: 1000, Desc: "Has no effect."},
+		intSetting("ivfflat.max_probes", "32768", 32768, "Has no effect."),
+	}
 )
 
 func intSetting(name, boot string, upper float64, desc string) settings.Variable {

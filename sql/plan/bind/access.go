@@ -32,7 +32,7 @@ func (b *binder) access(rel catalog.Relation, privileges uint32) *plan.Access {
 	if b.pc.Auth.Skips(Privileges) {
 		return nil
 	}
-	a := &plan.Access{Rel: rel, Privileges: privileges, Role: b.role, Direct: b.viewDepth == 0}
+	a := &plan.Access{Rel: rel, Privileges: privileges, Role: b.role, Direct: b.viewDepth == 0, Nested: b.level != nil && b.level.parent != nil}
 	b.accesses = append(b.accesses, a)
 	return a
 }
@@ -58,14 +58,33 @@ func (b *binder) selects(id plan.ColID) {
 
 // checkAccesses checks the privileges for all relations that the statement uses.
 func (b *binder) checkAccesses() error {
-	for _, a := range b.accesses {
-		if err := b.pc.Auth.Privileges(a); err != nil {
-			return err
-		}
+	if err := missingPrivilege(&b.pc.Auth, b.accesses); err != nil {
+		return err
 	}
 	// A view with such a locking clause can be defined, but not read.
 	if !b.pc.Auth.Skips(Privileges) && !b.storing() && b.unlockableRel != nil {
 		return b.unlockableRel
 	}
 	return nil
+}
+
+// missingPrivilege returns the error for a relation that lacks a privilege, or nil. If there are several, it chooses as PostgreSQL
+// does: first a view, then a table of the main query, and then one of a subquery.
+func missingPrivilege(auth *Authorizer, accesses []*plan.Access) (first error) {
+	rank := 0
+	for _, a := range accesses {
+		own := 2
+		if _, isView := a.Rel.(*catalog.View); isView {
+			own = 0
+		} else if a.Direct && !a.Nested {
+			own = 1
+		}
+		if first != nil && own >= rank {
+			continue
+		}
+		if err := auth.Privileges(a); err != nil {
+			first, rank = err, own
+		}
+	}
+	return first
 }

@@ -197,6 +197,8 @@ type Context struct {
 	NoInlining bool
 	// scope is set for a statement that was produced by rules (see BindStep).
 	scope *ruleScope
+	// ForKeys says that the expressions compute the keys of an index or of partitions, and so must not depend on the session.
+	ForKeys bool
 }
 
 // Statement resolves names and types in a SELECT, VALUES, INSERT, UPDATE, DELETE, MERGE or CALL. An error is a *sqlstate.Error with
@@ -455,6 +457,7 @@ func (b *binder) finishParams() ([]*types.T, error) {
 
 // newColumn adds a column that belongs to the current level.
 func (b *binder) newColumn(c plan.Column) plan.ColID {
+	noteName(b.md, c.T)
 	b.collated = b.collated || collation.In(c.T) || c.Rel != nil && c.Rel.Table != nil && c.Ord >= 0 && c.Rel.Table.Columns[c.Ord].Collation != 0
 	id := b.md.NewColumn(c)
 	b.owner = append(b.owner, b.level)

@@ -708,7 +708,7 @@ func (b *binder) frame(spec *windowSpec, item *plan.WindowItem) error {
 		if bound.Kind != ast.OffsetPreceding && bound.Kind != ast.OffsetFollowing {
 			continue
 		}
-		x, err := b.exprIn(clause{name: "window " + frameModes[f.Mode]}, bound.Offset)
+		x, err := b.exprIn(clause{name: "window " + frameModes[f.Mode], frame: true}, bound.Offset)
 		if err != nil {
 			return err
 		}

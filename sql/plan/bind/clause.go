@@ -19,6 +19,8 @@ type clause struct {
 	inside calls
 	// conditional is "CASE" or "COALESCE" in an argument of this expression, and otherwise empty.
 	conditional string
+	// frame is set in the offset of a window frame.
+	frame bool
 }
 
 // calls is a set of the kinds of calls that need a node of the plan.
@@ -62,6 +64,8 @@ var (
 func (c clause) admitSet(pos ast.Pos) error {
 	const hint = "You might be able to move the set-returning function into a LATERAL FROM item."
 	switch {
+	case c.frame:
+		return errorf(sqlstate.FeatureNotSupported, pos, "set-returning functions are not allowed in %s", inWindowDef.name)
 	case c.name == inFrom.name:
 		return errorf(sqlstate.FeatureNotSupported, pos, "set-returning functions must appear at top level of FROM")
 	case c.permits&setCalls == 0:
@@ -79,6 +83,8 @@ func (c clause) admitSet(pos ast.Pos) error {
 // admitWindow returns an error if a window function cannot be called here.
 func (c clause) admitWindow(pos ast.Pos) error {
 	switch {
+	case c.frame:
+		return inWindowDef.admitWindow(pos)
 	case c.permits&windowCalls == 0:
 		return errorf(sqlstate.WindowingError, pos, "window functions are not allowed in %s", c.name)
 	case c.inside&windowCalls != 0:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/collation"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -73,7 +74,14 @@ func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 }
 
 // hasCollations reports whether the statement may have to compare texts by anything but their bytes.
-func (b *binder) hasCollations() bool { return b.collated || collation.HasLocale(b.cat.Callables) }
+func (b *binder) hasCollations() bool {
+	return b.collated || b.md.HasNames || collation.HasLocale(b.cat.Callables)
+}
+
+// noteName records in md if a value of type t has the collation of the type name.
+func noteName(md *plan.Metadata, t *types.T) {
+	md.HasNames = md.HasNames || t.CollationOf() == types.CollationC
+}
 
 func (b *binder) collations() collation.Config {
 	return collation.Config{Catalog: b.cat.Callables, Registry: b.pc.Registry, Eval: b.pc.Eval, Settings: b.s, Meta: b.md, Positions: b.positions}

@@ -139,6 +139,10 @@ func (b *binder) stored(stored string, c clause, table *catalog.Table, items ...
 // storedTree is like stored for an expression that has been decoded.
 func (b *binder) storedTree(e ast.Expr, c clause, table *catalog.Table, items ...*nsItem) (expr.Expr, error) {
 	defer b.hideRoutine()()
+	if c == inIndexPred { // hideRoutine restores the context
+		pc := *b.pc
+		pc.ForKeys, b.pc = true, &pc
+	}
 	defer b.postponeDomains()()
 	oldLevel, oldCTEs, oldTrusted, oldUses := b.level, b.ctes, b.trusted, b.uses
 	b.level = &level{clause: c, aggPos: ast.NoPos, items: items, stored: table}

@@ -33,6 +33,10 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 	}
 	if err == nil {
 		b.collated = b.collated || collation.In(x.Type())
+		noteName(b.md, x.Type())
+		if !b.pc.ForKeys && (b.level == nil || b.level.clause.name != inIndexKey.name) {
+			x = inSessionZone(b.s, x)
+		}
 		err = b.refusePages(e, x)
 	}
 	if err == nil && b.storing() {

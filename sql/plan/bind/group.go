@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -14,11 +15,13 @@ import (
 
 // grouping is the GROUP BY of one query.
 type grouping struct {
-	b        *binder
-	keys     []plan.Item
-	byKey    map[string]groupKey // by expr.Key
-	declared int                 // the keys after these only depend on a primary key
-	sets     [][]int             // nil means one set with all keys
+	b     *binder
+	keys  []plan.Item
+	byKey map[string]groupKey // by expr.Key
+	// bySyntax has the keys with subqueries, by ast.Encode. expr.Key does not find them, because each subquery has its own plan.
+	bySyntax map[string]expr.Expr
+	declared int     // the keys after these only depend on a primary key
+	sets     [][]int // nil means one set with all keys
 	// hasSets means that the query has ROLLUP, CUBE or GROUPING SETS. outputs has the expr.Key of each output column, and byOutput
 	// the results of outputKey. Both are nil until its first call.
 	hasSets  bool
@@ -52,7 +55,7 @@ func (b *binder) groupBy(core *ast.SelectCore, targets []target) (*grouping, err
 	if len(core.GroupBy) == 0 {
 		return nil, nil
 	}
-	g := &grouping{b: b, byKey: make(map[string]groupKey)}
+	g := &grouping{b: b, byKey: make(map[string]groupKey), bySyntax: map[string]expr.Expr{}}
 	g.hasSets = slices.ContainsFunc(core.GroupBy, func(e ast.Expr) bool { _, ok := e.(*ast.GroupingSet); return ok })
 	sets := [][]int{{}}
 	for _, e := range core.GroupBy {
@@ -223,6 +226,12 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 				}
 			}
 		}
+	}
+	if source := e; plan.HasSubquery(x) {
+		if output >= 0 && targets[output].source != nil {
+			source = targets[output].source
+		}
+		g.bySyntax[ast.Encode(source)] = x
 	}
 	used := b.level.inputsOf(x)
 	if slices.ContainsFunc(b.level.aggs, func(a plan.AggItem) bool { return used.Has(a.ID) }) {
@@ -616,6 +625,9 @@ func (g *grouping) groupingValue(u groupingUse) (expr.Expr, error) {
 	}
 	var out expr.Expr = int4(0)
 	for k, a := range u.args {
+		if plan.HasSubquery(a) {
+			a = cmp.Or(g.bySyntax[ast.Encode(u.exprs[k])], a)
+		}
 		key, ok := g.byKey[expr.Key(a)]
 		if !ok || key.position >= g.declared {
 			return nil, errorf(sqlstate.GroupingError, location(u.exprs[k]), "arguments to GROUPING must be grouping expressions of the associated query level")

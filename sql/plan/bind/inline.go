@@ -141,7 +141,7 @@ func (x inliner) expression() expr.Expr {
 	if !ok {
 		return nil
 	}
-	b.callsMayWrite = b.callsMayWrite || in.callsMayWrite
+	b.callsMayWrite, b.md.HasNames = b.callsMayWrite || in.callsMayWrite, b.md.HasNames || in.md.HasNames
 	return expr.Transform(body, func(e expr.Expr) expr.Expr {
 		if p, isParam := e.(*expr.Param); isParam {
 			return c.Args[p.N-1]

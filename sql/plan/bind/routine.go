@@ -399,7 +399,10 @@ func (b *binder) mayExecute(f *catalog.Function) error {
 	if b.pc.Auth.Skips(MayExecute) {
 		return nil
 	}
-	return b.pc.Auth.MayExecute(f, 0)
+	if err := b.pc.Auth.MayExecute(f, 0); err != nil {
+		return cmp.Or(missingPrivilege(&b.pc.Auth, b.accesses), err) // PostgreSQL checks the relations first
+	}
+	return nil
 }
 
 // resolveCall adds the OID and the schema of the called object to the syntax tree.

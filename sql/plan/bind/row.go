@@ -7,11 +7,21 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/collation"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // BindRowCondition binds a stored condition over a row of a table. The result expects the columns by their ordinals.
 func BindRowCondition(ctx context.Context, pc *Context, t *catalog.Table, stored string) (expr.Expr, error) {
 	return bindOverRow(ctx, pc, t, stored, func(b *binder, x expr.Expr) (expr.Expr, error) { return expr.ToBool(b.s, x, "WHERE") })
+}
+
+// StoredCollation returns the collation of a stored expression over a row of a table, or 0 if it has none.
+func StoredCollation(ctx context.Context, pc *Context, t *catalog.Table, stored string) (id types.OID, err error) {
+	_, err = bindOverRow(ctx, pc, t, stored, func(b *binder, x expr.Expr) (expr.Expr, error) {
+		id = collation.Of(b.collations(), x)
+		return x, nil
+	})
+	return id, err
 }
 
 func bindOverRow(ctx context.Context, pc *Context, t *catalog.Table, stored string, convert func(*binder, expr.Expr) (expr.Expr, error)) (expr.Expr, error) {

@@ -60,8 +60,13 @@ func (b *binder) with(w *ast.With) error {
 			return err
 		}
 	}
-	later := b.later
-	defer func() { b.later = later }()
+	later, earlier := b.later, len(b.accesses)
+	defer func() {
+		b.later = later
+		for _, a := range b.accesses[earlier:] {
+			a.Nested = true
+		}
+	}()
 	if err := b.pc.Eval.Step(len(later)); err != nil {
 		return err
 	}

@@ -60,8 +60,6 @@ type collation struct {
 	id, other types.OID
 	strength  collationStrength
 	pos       ast.Pos
-	// ofName says that the collation is "C" only because a value has the type name.
-	ofName bool
 	// fields has the collations of the fields of a record, or of the records in an array. It is nil if all texts have the default
 	// collation. nested counts the fields at all levels.
 	fields []collation
@@ -133,6 +131,14 @@ func ApplyToExpr(cfg Config, e expr.Expr) (expr.Expr, error) {
 	return e, c.err
 }
 
+// Of returns the collation of an expression without subqueries. It returns 0 if the expression has none, or conflicting ones.
+func Of(cfg Config, e expr.Expr) types.OID {
+	if s := newCollations(cfg).of(e); s.strength != conflictingCollations {
+		return s.id
+	}
+	return 0
+}
+
 // recursive sets the keys of a recursive UNION. It reports an error if the recursive term changes the collation of a column.
 func (c *collations) recursive(cte *plan.CTE) {
 	if cte.Rec != nil && !cte.UnionAll && c.anyNeedsKey(cte.Cols) {
@@ -149,11 +155,11 @@ func (c *collations) recursive(cte *plan.CTE) {
 	}
 }
 
-// HasLocale reports whether the default collation has the rules of a language.
+// HasLocale reports whether the default collation differs from the rules that functions and comparisons have by themselves.
 func HasLocale(cat Catalog) bool {
 	l := cat.CollationByID(catalog.CollationIDDefault)
 	_, cased := l.Casing()
-	return cased || l.Order().ICU
+	return cased || l.Order().ICU || l.OnlyASCII()
 }
 
 // In reports whether a type, or one of its parts, has a collation of its own.
@@ -317,7 +323,7 @@ func (c *collations) valueOf(id plan.ColID) collation {
 
 func implicitOf(t *types.T) collation {
 	if id := t.CollationOf(); id != 0 {
-		return collation{id: id, strength: implicitCollation, pos: ast.NoPos, ofName: id == types.CollationC && !In(t)}
+		return collation{id: id, strength: implicitCollation, pos: ast.NoPos}
 	}
 	var fields []collation
 	if record := recordIn(t); record != nil && In(record) {
@@ -335,7 +341,7 @@ func (c *collations) merge(a, b collation) collation {
 	}
 	b.fields, b.nested = a.fields, a.nested
 	switch {
-	case b.strength > a.strength, b.strength == a.strength && a.id == b.id && a.ofName && !b.ofName:
+	case b.strength > a.strength:
 		return b
 	case b.strength < a.strength || a.id == b.id || a.strength == conflictingCollations:
 	case a.strength == explicitCollation:

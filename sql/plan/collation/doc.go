@@ -17,5 +17,6 @@
 //  3. It checks each finished node (check.go). A node that compares a value without its key is refused. So is an unknown kind of
 //     node over such values.
 //
-// The binder calls Apply if the database has a locale, or if any type in the statement has a collation.
+// The binder calls Apply if the database has a locale, or if any type in the statement has a collation. The type name has
+// the collation "C".
 package collation

@@ -75,9 +75,9 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 			call := *x
 			call.Collation = id
 			e = &call
-		} else if op := x.Op.InASCII(); op != x.Op && c.onlyASCII(s) {
+		} else if v, ok := c.variant(s); ok && x.Op.In(v) != x.Op {
 			call := *x
-			call.Op = op
+			call.Op = x.Op.In(v)
 			e = &call
 		}
 		if x.Left.Type().CollationOf() != 0 {
@@ -113,20 +113,21 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 	return e
 }
 
-// replacesDefault reports whether functions must follow s instead of the default collation. The type "name" alone does not make the binder
-// call Apply. Its collation then has no effect, because a result must not depend on the other parts of the statement.
-func (c *collations) replacesDefault(s collation) bool {
-	return s.strength != conflictingCollations && s.id > types.CollationDefault && (!s.ofName || HasLocale(c.Catalog))
-}
-
-// onlyASCII reports whether functions must treat only ASCII characters as letters.
-func (c *collations) onlyASCII(s collation) bool {
-	return c.replacesDefault(s) && c.Catalog.CollationByID(catalog.ID(s.id)).OnlyASCII()
+// variant returns the variant of functions that has the letters of a collation. ok is false if the functions themselves have them.
+func (c *collations) variant(s collation) (v expr.Variant, ok bool) {
+	l := c.Catalog.CollationByID(catalog.ID(s.id))
+	switch {
+	case l == nil || s.strength == conflictingCollations:
+		return 0, false
+	case l.OnlyASCII():
+		return expr.ASCIILetters, true
+	}
+	return expr.UnicodeClasses, l.Locale == catalog.UnicodeFast
 }
 
 // ofCall returns expr.Call.Collation for a call of f whose arguments have the collation s.
 func (c *collations) ofCall(f *expr.Function, s collation) types.OID {
-	if f.Routine == nil || !c.replacesDefault(s) {
+	if f.Routine == nil || s.strength == conflictingCollations || s.id <= types.CollationDefault {
 		return 0
 	}
 	return s.id
@@ -188,8 +189,8 @@ func (c *collations) applied(x *expr.Call, s collation) expr.Expr {
 	case use == expr.NamesCollation && s.id != 0 && s.strength != conflictingCollations:
 		return expr.NewConst(types.Text, types.NewString(quote.Ident(c.name(s.id))))
 	}
-	if c.onlyASCII(s) {
-		return x.InASCII()
+	if v, ok := c.variant(s); ok && x.Fn.In(v) != x.Fn {
+		return x.In(v)
 	}
 	l := c.Catalog.CollationByID(catalog.ID(s.id))
 	casing, cased := l.Casing()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -164,13 +165,13 @@ func (c *collations) distinct(n *plan.Distinct) plan.Node {
 }
 
 // setOp replaces a set operation that cannot compare texts by their bytes. UNION becomes DISTINCT, and INTERSECT and EXCEPT become
-// joins. The result has the texts of the left side.
+// joins. The result has the texts of the left side. With ALL, the n-th row of a value on the left matches the n-th one on the right.
 func (c *collations) setOp(n *plan.SetOp) plan.Node {
 	for _, id := range n.Cols {
 		c.column(id) // reports conflicts
 	}
 	switch {
-	case n.All || !c.anyNeedsKey(n.Cols):
+	case n.All && n.Kind == plan.Union, !c.anyNeedsKey(n.Cols):
 		return n
 	case n.Kind == plan.Union:
 		all := *n
@@ -181,15 +182,34 @@ func (c *collations) setOp(n *plan.SetOp) plan.Node {
 	if n.Kind == plan.Except {
 		join.Kind = plan.AntiJoin
 	}
+	var left, right []expr.Expr
 	for i, id := range n.Cols {
 		l, r := c.keyFor(c.Meta.Ref(n.LeftCols[i]), c.column(id), equality), c.keyFor(c.Meta.Ref(n.RightCols[i]), c.column(id), equality)
+		left, right = append(left, l), append(right, r)
 		join.On = append(join.On, c.built(c.Registry.NewIsDistinct(c.Settings, l, r, true)))
+	}
+	if n.All {
+		var l, r expr.Expr
+		join.Left, l = c.numbered(n.Left, left)
+		join.Right, r = c.numbered(n.Right, right)
+		join.On = append(join.On, c.built(c.Registry.Operator(c.Settings, "=", l, r)))
 	}
 	p := &plan.Project{Input: join}
 	for i, id := range n.Cols {
 		p.Items = append(p.Items, plan.Item{ID: id, Expr: c.Meta.Ref(n.LeftCols[i])})
 	}
+	if n.All {
+		return p
+	}
 	return c.distinct(&plan.Distinct{Input: p, On: n.Cols})
+}
+
+// numbered numbers the rows that have the same keys.
+func (c *collations) numbered(in plan.Node, keys []expr.Expr) (_ plan.Node, number expr.Expr) {
+	id := c.keyColumn(types.Int8)
+	call := &plan.AggCall{Call: &expr.Call{Fn: c.Registry.Functions("row_number")[0], T: types.Int8}}
+	frame := plan.Frame{Mode: uint8(ast.FrameRows), Start: uint8(ast.UnboundedPreceding), End: uint8(ast.CurrentRow)}
+	return &plan.Window{Input: in, Partition: keys, Funcs: []plan.WindowItem{{ID: id, Call: call, Frame: frame}}}, c.Meta.Ref(id)
 }
 
 // group returns the expression by which the rows of a group are equal.
@@ -287,8 +307,8 @@ func (c *collations) comparedBy(a *plan.AggCall, i int) (s collation, ok bool) {
 	return s, ok
 }
 
-// aggregate groups by keys where values with different bytes can be equal. The column then has the first value of its group. Grouping
-// sets would have to replace this value by NULL, so they get no keys.
+// aggregate groups by keys where values with different bytes can be equal. The column then has the first value of its group. In a
+// grouping set that omits the key, it is NULL.
 func (c *collations) aggregate(n *plan.Aggregate, decoders *[]plan.Item) plan.Node {
 	out := *n
 	out.Keys, out.Aggs = slices.Clone(n.Keys), slices.Clone(n.Aggs)
@@ -298,10 +318,15 @@ func (c *collations) aggregate(n *plan.Aggregate, decoders *[]plan.Item) plan.No
 			c.mismatch(s)
 		}
 		out.Keys[i].Expr = value
-		if key := c.keyFor(value, s, equality); key != value && n.Sets == nil {
+		if key := c.keyFor(value, s, equality); key != value {
 			if first, ok := c.function("spanlite_first", value).(*expr.Call); ok {
 				out.Keys[i] = plan.Item{ID: c.keyColumn(key.Type()), Expr: key}
-				out.Aggs = append(out.Aggs, plan.AggItem{ID: k.ID, Call: &plan.AggCall{Call: first}})
+				id := k.ID
+				if n.Sets != nil {
+					id = c.keyColumn(value.Type())
+					*decoders = append(*decoders, plan.Item{ID: k.ID, Expr: c.unlessOmitted(c.Meta.Ref(id), n.GroupingID, i)})
+				}
+				out.Aggs = append(out.Aggs, plan.AggItem{ID: id, Call: &plan.AggCall{Call: first}})
 			}
 		}
 	}
@@ -309,4 +334,12 @@ func (c *collations) aggregate(n *plan.Aggregate, decoders *[]plan.Item) plan.No
 		out.Aggs[i].Call, out.Aggs[i].ID = c.aggCall(a.Call, a.ID, decoders)
 	}
 	return &out
+}
+
+// unlessOmitted returns an expression that is NULL if the row's grouping set omits the i-th key, and otherwise value.
+func (c *collations) unlessOmitted(value expr.Expr, groupingID plan.ColID, i int) expr.Expr {
+	number := func(n int64) expr.Expr { return expr.NewConst(types.Int8, types.NewInt(n)) }
+	bit := c.built(c.Registry.Operator(c.Settings, "&", c.Meta.Ref(groupingID), number(1<<i)))
+	grouped := c.built(c.Registry.Operator(c.Settings, "=", bit, number(0)))
+	return &expr.Case{Whens: []expr.When{{Cond: grouped, Result: value}}, Else: &expr.Const{T: value.Type()}, T: value.Type()}
 }

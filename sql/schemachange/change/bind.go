@@ -241,6 +241,7 @@ func (x *Txn) BindStored(t *catalog.Table, what string, sqls ...string) ([]expr.
 	}
 	pc := x.PlanContext(ColumnsOnly(t))
 	pc.ImplicitCasts = false
+	pc.ForKeys = what == "index expressions" || what == "index predicates" || what == "partition key expressions"
 	return x.BindIn(pc, t, what, trees)
 }
 

@@ -56,7 +56,7 @@ func DatabaseLocale(x *change.Txn, options []ast.Option, template catalog.Databa
 		}
 	}
 	l.Collate = cmp.Or(given["lc_collate"], given["locale"], template.Collate, "C")
-	l.Ctype = cmp.Or(given["lc_ctype"], given["locale"], template.Ctype, "C")
+	l.Ctype = cmp.Or(given["lc_ctype"], given["locale"], template.Ctype, catalog.DefaultCtype)
 	order, ok := collate.OfLibc(l.Collate)
 	if !ok {
 		return l, sqlstate.New(sqlstate.WrongObjectType, "invalid LC_COLLATE locale name: %q", l.Collate)
@@ -70,7 +70,7 @@ func DatabaseLocale(x *change.Txn, options []ast.Option, template catalog.Databa
 	if l.Provider == catalog.CollationLibc {
 		l.Locale = order
 	}
-	if l == (catalog.DatabaseLocale{Provider: catalog.CollationLibc, Collate: "C", Ctype: "C"}) {
+	if l == (catalog.DatabaseLocale{Provider: catalog.CollationLibc, Collate: "C", Ctype: catalog.DefaultCtype}) {
 		return catalog.DatabaseLocale{}, nil
 	}
 	return l, nil

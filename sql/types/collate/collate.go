@@ -31,6 +31,14 @@ func Language(locale string) language.Tag {
 	return tag
 }
 
+// The locales of PostgreSQL's provider builtin that know all letters. They belong to no language.
+const (
+	// UnicodeSimple converts each character to one character of the other case.
+	UnicodeSimple = "C.UTF-8"
+	// UnicodeFast has Unicode's full rules for upper and lower case.
+	UnicodeFast = "PG_UNICODE_FAST"
+)
+
 // HasOwnCases reports whether the language of a locale has its own pairs of upper-case and lower-case letters, as Turkish has.
 func HasOwnCases(locale string) bool {
 	base, _ := Language(locale).Base()

@@ -16,7 +16,7 @@ type charSet struct {
 	negated    bool
 	noLineFeed bool
 	fold       bool // the set also contains the other case of its characters
-	onlyASCII  bool // Flags.ASCII
+	alphabet   alphabet
 }
 
 // class is a named class of characters.
@@ -43,8 +43,60 @@ var classNames = []string{"alnum", "alpha", "ascii", "blank", "cntrl", "digit", 
 
 var classOfEscape = map[rune]class{'d': classDigit, 's': classSpace, 'w': classWord}
 
-func (c class) has(r rune, onlyASCII bool) bool {
-	if onlyASCII && r >= utf8.RuneSelf && c != classCntrl { // the control characters are the same in all collations
+// alphabet says which characters the classes contain.
+type alphabet uint8
+
+const (
+	alphabetPOSIX   alphabet = iota
+	alphabetASCII            // Flags.ASCII
+	alphabetUnicode          // Flags.Unicode
+)
+
+func (f Flags) alphabet() alphabet {
+	switch {
+	case f.ASCII:
+		return alphabetASCII
+	case f.Unicode:
+		return alphabetUnicode
+	}
+	return alphabetPOSIX
+}
+
+// Alphabetic reports whether r has Unicode's property Alphabetic.
+func Alphabetic(r rune) bool {
+	return unicode.In(r, unicode.L, unicode.Nl, unicode.Other_Alphabetic, unicode.Other_Lowercase, unicode.Other_Uppercase)
+}
+
+// hasInUnicode is like has for the classes of Unicode Technical Standard #18.
+func (c class) hasInUnicode(r rune) bool {
+	switch c {
+	case classAlnum, classWord:
+		return Alphabetic(r) || unicode.IsDigit(r) || c == classWord && r == '_'
+	case classAlpha:
+		return Alphabetic(r)
+	case classBlank:
+		return r == ' ' || r == '\t'
+	case classDigit:
+		return unicode.IsDigit(r)
+	case classGraph:
+		return !unicode.In(r, unicode.Cc, unicode.Cs, unicode.Cn, unicode.White_Space)
+	case classLower:
+		return unicode.In(r, unicode.Ll, unicode.Other_Lowercase)
+	case classPrint:
+		return classGraph.hasInUnicode(r) || unicode.Is(unicode.Zs, r)
+	case classPunct:
+		return unicode.IsPunct(r)
+	case classUpper:
+		return unicode.In(r, unicode.Lu, unicode.Other_Uppercase)
+	}
+	return c.has(r, alphabetPOSIX)
+}
+
+func (c class) has(r rune, a alphabet) bool {
+	if a == alphabetUnicode {
+		return c.hasInUnicode(r)
+	}
+	if a == alphabetASCII && r >= utf8.RuneSelf && c != classCntrl { // the control characters are the same in all collations
 		return false
 	}
 	switch c {
@@ -95,7 +147,7 @@ func (s *charSet) contains(r rune) bool {
 		return false
 	}
 	in := s.lists(r)
-	if !in && s.fold && (r < utf8.RuneSelf || !s.onlyASCII) {
+	if !in && s.fold && (r < utf8.RuneSelf || s.alphabet != alphabetASCII) {
 		// A letter matches only if it is a case of the listed one. For example, the dotless i is not a case of I.
 		lower, upper := unicode.ToLower(r), unicode.ToUpper(r)
 		in = s.lists(lower) && unicode.ToUpper(lower) == r || s.lists(upper) && unicode.ToLower(upper) == r
@@ -109,8 +161,8 @@ func (s *charSet) lists(r rune) bool {
 			return true
 		}
 	}
-	return slices.ContainsFunc(s.classes, func(c class) bool { return c.has(r, s.onlyASCII) }) ||
-		slices.ContainsFunc(s.except, func(c class) bool { return !c.has(r, s.onlyASCII) })
+	return slices.ContainsFunc(s.classes, func(c class) bool { return c.has(r, s.alphabet) }) ||
+		slices.ContainsFunc(s.except, func(c class) bool { return !c.has(r, s.alphabet) })
 }
 
 func (s *charSet) equal(o *charSet) bool {

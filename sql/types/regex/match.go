@@ -325,11 +325,11 @@ func (m *matcher) holds(number, at int) bool {
 	before, after := false, false
 	if at > 0 {
 		r, _ := utf8.DecodeLastRuneInString(m.text[:at])
-		before = classWord.has(r, m.re.onlyASCII)
+		before = classWord.has(r, m.re.alphabet)
 	}
 	if at < len(m.text) {
 		r, _ := utf8.DecodeRuneInString(m.text[at:])
-		after = classWord.has(r, m.re.onlyASCII)
+		after = classWord.has(r, m.re.alphabet)
 	}
 	switch c.kind {
 	case wordStart:

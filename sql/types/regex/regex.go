@@ -9,13 +9,12 @@ import (
 
 // Regexp is a compiled regular expression. It can be used concurrently.
 type Regexp struct {
-	root   *part
-	groups int
-	fold   bool
-	sets   []charSet
-	conds  []cond
-	// onlyASCII is Flags.ASCII.
-	onlyASCII bool
+	root     *part
+	groups   int
+	fold     bool
+	sets     []charSet
+	conds    []cond
+	alphabet alphabet
 	// programs contains the automata: first those of the look-around constraints, by number, then those of the parts, by
 	// part.machine.
 	programs []*program
@@ -99,7 +98,7 @@ func Compile(pattern string, f Flags, interrupt Interrupt) (re *Regexp, err erro
 	if p.tok.kind != tokEnd {
 		fail(errParens)
 	}
-	re = &Regexp{root: root, groups: p.groups, fold: p.f.Fold, onlyASCII: f.ASCII, sets: p.sets, conds: p.conds}
+	re = &Regexp{root: root, groups: p.groups, fold: p.f.Fold, alphabet: f.alphabet(), sets: p.sets, conds: p.conds}
 	c := compiler{meter: m}
 	for _, cond := range re.conds {
 		var prog *program

@@ -1,0 +1,24 @@
+-- The type name has the collation "C", in which only ASCII characters are letters.
+create table names (id int primary key, n name, t text);
+insert into names values (1, 'Éa', 'Éa'), (2, 'éA', 'éA');
+select id, lower(n), upper(n), initcap(n), casefold(n), lower(t), lower(n || t) from names order by id;
+select id, n ilike 'éa', n ~* 'ÉA', n ~ '^\w+$', t ilike n, n ilike any (array['éa']), regexp_replace(n, '[[:alpha:]]', '-', 'g') from names order by id;
+select lower('É'::name), lower('É'::name collate "default"), lower(x) from (select 'É'::name::text) s(x);
+create function lowered(text) returns text language plpgsql immutable as 'begin return lower($1); end';
+create function inlined() returns text language sql immutable as $$ select lower('É'::name) $$;
+select lowered(n), lowered(t), inlined() from names where id = 1;
+create index on names (lower(n));
+select id from names where lower(n) = 'Éa';
+create view lowered_names as select id, n::text as x from names;
+select id, lower(x) from lowered_names order by id;
+-- Words and folding.
+select initcap('ǅ ǆ Ǆ 1a １a ßß ΣΣ a''b a_b ²a' collate pg_c_utf8);
+select initcap('ǅ ǆ Ǆ 1a １a ßß ΣΣ a''b a_b ²a' collate pg_unicode_fast);
+select initcap('ǅ ǆ Ǆ 1a １a ßß ΣΣ a''b a_b ²a 2ND-PLACE a1B (3RD)' collate "und-x-icu");
+select casefold(x collate pg_c_utf8), casefold(x collate pg_unicode_fast), casefold(x collate "tr-x-icu"), casefold(x) from (values ('ıiIİ ẞß ǄǅǆΣσς µſ')) v(x);
+select lower(x collate pg_c_utf8), upper(x collate pg_c_utf8), lower(x collate pg_unicode_fast), upper(x collate pg_unicode_fast) from (values ('ıiIİ ẞß ǅΣσΣ')) v(x);
+select c, string_agg(class, ' ' order by class) from unnest(array['=', '!', '൧', '²', 'ª', 'Ⅷ', 'é', '_', '€', ' ']) c,
+  unnest(array['alnum', 'alpha', 'digit', 'graph', 'lower', 'print', 'punct', 'space', 'upper', 'word']) class
+  where c collate pg_unicode_fast ~ ('[[:' || class || ':]]') group by c order by c;
+select regexp_replace('a൧=!' collate pg_unicode_fast, '\d|[[:punct:]]', '-', 'g'), regexp_replace('a൧=!', '\d', '-', 'g');
+select 'É' ilike 'é', 'É' ~* 'é', 'é' ~ '\w', upper('é'), datctype from pg_database where datname = current_database();
