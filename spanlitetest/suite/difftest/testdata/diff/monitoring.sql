@@ -49,7 +49,7 @@ select code_of('select nextval(0)'), code_of('select setval(1, 1)'), code_of('se
 -- Privileges.
 select 'monitoring_nobody=r/pg_monitor'::aclitem;
 select 'pg_monitor=r/monitoring_nobody'::aclitem;
-select '=r/pg_monitor'::aclitem, pg_input_is_valid('monitoring_nobody=r/pg_monitor', 'aclitem');
+select '=r/pg_monitor'::aclitem::text, pg_input_is_valid('monitoring_nobody=r/pg_monitor', 'aclitem');
 select c, (pg_get_acl('pg_class'::regclass, c, 0))[2]::text like '=r/%', cardinality(pg_get_acl('pg_class'::regclass, c, 0))
   from unnest(array['pg_class', 'pg_authid', 'pg_tables']::regclass[]) c;
 select f, has_function_privilege('public', f, 'execute'), has_function_privilege('pg_monitor', f, 'execute'), has_function_privilege(f, 'execute'),

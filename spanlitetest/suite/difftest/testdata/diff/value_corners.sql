@@ -8,7 +8,8 @@ select x, jsonb_path_query_tz(to_jsonb(x), '$.datetime() < "1000000-01-01".datet
 select jsonb_path_query('"2020-01-02"', '$.datetime() == "2020-01-02 00:00:00".datetime()');
 -- SET seed.
 set seed = 0.5;
-select random();
+create table drawn as select random();
+select * from drawn;
 select set_config('seed', '-1', false), random();
 show seed;
 reset seed;
