@@ -159,23 +159,30 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
 	lock, waited := errors.AsType[*kv.LockNotAvailableError](err)
 	_, left := errors.AsType[*kv.LeftPartitionError](err)
+	own, _ := err.(*sqlstate.Error)
 	switch {
 	case r.status == unknown:
 	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups):
 		r.status = unsuitable
 	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
+	case own != nil && dependsOnRows(own.Code) && s.Ctx.Cause() == nil && a.req.part.yields == statementResult:
+		r.violation = []sqlstate.Error{*own}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
 	defer cancel()
 	a.Executor.ReleaseReserved(ctx)
-	if r.status == unknown || r.failure != nil || cancelled {
+	if r.status == unknown || r.failure != nil || r.violation != nil || cancelled {
 		r.draws = a.Executor.Draws()
 	} else {
 		a.Executor.UndoDraws(ctx)
 	}
 	txn.Abandon(ctx, t)
 }
+
+// dependsOnRows reports whether an error is the violation of a constraint, or an exception that PL/pgSQL has raised. The statement may have
+// waited for the rows that cause it. A repetition on the gateway would have a later snapshot, and could succeed where PostgreSQL fails.
+func dependsOnRows(code sqlstate.Code) bool { return code[:2] == "23" || code[:2] == "P0" }
 
 // runTraced calls run, within a trace span if the client traces the statement.
 func (a *agent) runTraced() (err error) {

@@ -26,13 +26,14 @@
 //
 // # Fallback
 //
-// Only the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
+// Usually the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
 // statement itself, as it does if the answer is lost. The exceptions are aborts, deadlocks and lock timeouts: the client must
-// not wait twice. A row that leaves its partition during a wait also fails the statement, as in PostgreSQL.
+// not wait twice. A row that leaves its partition during a wait also fails the statement, as in PostgreSQL. So do a violated constraint and an
+// exception of PL/pgSQL, because a repetition would see other rows.
 // An agent that declines gives its numbers back to their sequences, unless others have drawn since.
 // A statement that fails or is cancelled keeps them. So the gateway waits a moment for the answer of a cancelled agent, which has currval.
 //
-// An agent declines after an error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's
+// An agent declines after any other error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's
 // session (session.State.RequireGateway). In the last case and for large answers, the session keeps the next executions for itself.
 //
 // # Table locks

@@ -316,6 +316,8 @@ func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
 	err := s.Eval.Canceled()
 	if r.failure != nil {
 		err = cmp.Or(kv.Codec{}.ReadError(r.failure))
+	} else if len(r.violation) > 0 {
+		err = &r.violation[0]
 	}
 	if err != nil {
 		r.tell(s.Client)

@@ -141,6 +141,8 @@ type reply struct {
 	result
 	// failure is an encoded error for the client, or nil.
 	failure []byte
+	// violation has the one SQL error with which the statement has failed, or is nil.
+	violation []sqlstate.Error
 	// moved says that the tables are not where the gateway has expected them.
 	moved    bool
 	commitTS hlc.Timestamp
@@ -188,15 +190,22 @@ func (r *reply) code(c *kv.Coder) {
 		c.String(&r.notifications[i][0])
 		c.String(&r.notifications[i][1])
 	}
-	for i := range kv.CodeList(c, &r.notices) {
-		n := &r.notices[i]
+	codeMessages(c, &r.notices)
+	codeMessages(c, &r.violation)
+	c.Bytes(&r.measured)
+}
+
+func codeMessages(c *kv.Coder, list *[]sqlstate.Error) {
+	for i := range kv.CodeList(c, list) {
+		n := &(*list)[i]
 		for _, s := range []*string{
 			(*string)(&n.Code), &n.Severity, &n.Message, &n.Detail, &n.Hint, &n.Schema, &n.Table, &n.Column, &n.DataType, &n.Constraint, &n.Where,
+			&n.Routine,
 		} {
 			c.String(s)
 		}
+		kv.CodeInts(c, &n.Position, &n.ByteOffset)
 	}
-	c.Bytes(&r.measured)
 }
 
 func (r *result) code(c *kv.Coder) {
