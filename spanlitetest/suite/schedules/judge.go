@@ -206,9 +206,19 @@ func wokenByRollback(sched schedule, want, got outcome, session int) bool {
 	return false
 }
 
-// blocksOthers reports whether any session waits for the given one.
-func blocksOthers(f *frame, session int) bool {
-	return slices.ContainsFunc(f.states[:], func(s state) bool { return s.blockers.has(session) })
+// failsAfterCycle reports whether a session has failed with 40001 while another one waited for it. If the waiter had locked the row, the
+// wait of REPEATABLE READ before its failure has closed a cycle, whose victim has started over with a later snapshot.
+func failsAfterCycle(got outcome) bool {
+	for i := 1; i < len(got.frames); i++ {
+		now := &got.frames[i]
+		for session, s := range now.states {
+			waitedFor := slices.ContainsFunc(got.frames[i-1].states[:], func(o state) bool { return o.blockers.has(session) })
+			if s.code == serializationFailure && s.step == now.step && waitedFor {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // startsOver reports whether the subject has sent a waiter behind a later one, while PostgreSQL has kept their order. This is how a deadlock
@@ -242,8 +252,6 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 		switch expected := w.states[session]; {
 		case (s.waits() || deadlock) && expected.code == serializationFailure:
 			return true // REPEATABLE READ waits before it fails
-		case s.code == serializationFailure && expected.code == s.code && last > 0 && blocksOthers(&got.frames[last-1], session):
-			return true // that wait has closed a cycle, and the victim has started over
 		case s.waits() && s.lock == "ShareLock" && (!expected.waits() || slices.Contains(misdirected(w, g), session)):
 			return true // a new key waits for a statement that has locked its row, but has not changed it
 		case (s.waits() || deadlock) && expected.code == uniqueViolation:
@@ -252,7 +260,7 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 			return true // PostgreSQL keeps waiting for a row that is free
 		}
 	}
-	return (deadlock || startsOver(want, got)) && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps))
+	return (deadlock || startsOver(want, got) || failsAfterCycle(got)) && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps))
 }
 
 // differ returns the kind of difference between two frames, or "".
