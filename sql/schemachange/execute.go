@@ -123,7 +123,7 @@ func init() {
 	define(object.Drop)
 	define(object.DropDatabase)
 	define(object.Rename)
-	define(object.SetSchema)
+	defineWithoutPosition(object.SetSchema)
 	define(object.UpdateExtension)
 
 	define(publish.AlterPublication)

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -48,7 +49,7 @@ func (u *Runner) Copy(st *ast.Copy, exempt catalog.ID) (session.Tag, error) {
 func (u *Runner) copyTable(st *ast.Copy, relations bind.Relations) (catalog.Relation, []catalog.Column, error) {
 	rel, err := relations.ResolveRelation(u.State.Ctx, bind.ObjectName(st.Table.Name))
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, change.WithoutPosition(err)
 	}
 	all := rel.Cols()
 	var columns []catalog.Column

@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -204,7 +205,7 @@ func (u *Runner) tablesToVacuum(st *ast.Vacuum) (tables [][]*catalog.Table, err 
 		if oid, err := coll.LookupOID(u.State.Ctx, name); err != nil {
 			return nil, err
 		} else if oid == 0 {
-			return nil, catalog.UndefinedRelation(name)
+			return nil, change.WithoutPosition(catalog.UndefinedRelation(name))
 		}
 		u.State.Warning(sqlstate.Warning, "skipping \"%s\" --- cannot %s non-tables or special system tables", name.Name, verb)
 	}

@@ -118,6 +118,7 @@ func (x *Txn) RequireType(t *types.T) error {
 // RequireReferences returns an error if the role may not reference a table in a foreign key. It needs the privilege REFERENCES on
 // the table or on each referenced column.
 func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error {
+	x.MarkAuthorized()
 	if x.Holds(t, catalog.PrivReferences) {
 		return nil
 	}

@@ -82,7 +82,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 		}
 		if len(t.Indexes) == 0 && t.HasRowID() {
 			what := "to reindex"
-			if how.concurrently {
+			if how.concurrently && t.Persistence != 't' {
 				what = "that can be reindexed concurrently"
 			}
 			x.Notice(sqlstate.SuccessfulCompletion, "table %q has no indexes %s", t.Name, what)

@@ -21,7 +21,7 @@ import (
 func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	rel, err := x.Catalog.ResolveRelation(x.Ctx, bind.ObjectName(stmt.Name))
 	if err != nil {
-		return err
+		return change.WithoutPosition(err)
 	}
 	old, ok := rel.(*catalog.Table)
 	if !ok || !old.Materialized() {

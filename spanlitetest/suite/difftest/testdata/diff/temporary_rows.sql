@@ -105,3 +105,18 @@ table safe_copy;
 begin isolation level serializable read only deferrable;
 insert into safe_source values (3);
 rollback;
+
+-- The privilege REFERENCES is enough for a key to the temporary table of another role.
+create role temporary_guest;
+create temp table hosted (id int primary key);
+set role temporary_guest;
+create temp table guest (id int references hosted);
+reset role;
+grant references on hosted to temporary_guest;
+set role temporary_guest;
+create temp table guest (id int references hosted);
+reset role;
+drop table guest, hosted;
+drop role temporary_guest;
+refresh materialized view absent;
+copy absent to stdout;
