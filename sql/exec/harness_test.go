@@ -167,12 +167,16 @@ func (*memTxn) Writes() int                                        { return 0 }
 func (*memTxn) OwnWrites(context.Context, []byte, uint32) (kv.OwnWrites, error) {
 	return kv.OwnWrites{}, nil
 }
-func (*memTxn) XID() uint32                               { return 3 }
-func (*memTxn) Local(_, _ []byte) bool                    { return false }
-func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork { return nil }
-func (*memTxn) MayHaveWritten(keys.Span, uint32) bool     { return true }
-func (*memTxn) Meta() *kv.TxnMeta                         { return &memMeta }
-func (*memTxn) Newest() txn.Snapshot                      { return txn.Snapshot{} }
+func (*memTxn) FindRow(_ context.Context, key keys.Key, _ txn.Mark, _ txn.Locking) (keys.Key, error) {
+	return key, nil
+}
+func (*memTxn) AwaitRowWriter(context.Context, []byte, func() ([]byte, error)) error { return nil }
+func (*memTxn) XID() uint32                                                          { return 3 }
+func (*memTxn) Local(_, _ []byte) bool                                               { return false }
+func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork                            { return nil }
+func (*memTxn) MayHaveWritten(keys.Span, uint32) bool                                { return true }
+func (*memTxn) Meta() *kv.TxnMeta                                                    { return &memMeta }
+func (*memTxn) Newest() txn.Snapshot                                                 { return txn.Snapshot{} }
 
 // forkingTxn lets tasks read a memTxn. If flaky is set, some forks are refused, and the results of others are void.
 type forkingTxn struct {
@@ -460,7 +464,7 @@ func (db *testDB) eval(ctx context.Context) *expr.EvalContext {
 }
 
 func (db *testDB) bind(ctx context.Context, ec *expr.EvalContext, stmt ast.Statement) (*plan.Logical, error) {
-	return bind.Statement(ctx, &bind.Context{Catalog: bind.Catalog{Relations: db, Callables: db}, Registry: builtins.Registry(), Parser: testParser{}, Eval: ec, Auth: bind.Authorizer{Skip: bind.AllChecks}}, stmt)
+	return bind.Statement(ctx, &bind.Context{Catalog: bind.Catalog{Relations: db, SearchPath: db, Callables: db}, Registry: builtins.Registry(), Parser: testParser{}, Eval: ec, Auth: bind.Authorizer{Skip: bind.AllChecks}}, stmt)
 }
 
 func (db *testDB) plan(ctx context.Context, ec *expr.EvalContext, stmt ast.Statement) (*plan.Physical, error) {
@@ -661,3 +665,5 @@ func (db *testDB) Schema(context.Context, string) (*catalog.Schema, error) { ret
 func (testHost) SequenceRow(context.Context, *catalog.Sequence) (types.Row, error) {
 	return nil, errors.ErrUnsupported
 }
+
+func (*testDB) SearchSchemas(context.Context, bool) ([]*catalog.Schema, error)     { return nil, nil }

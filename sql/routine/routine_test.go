@@ -35,7 +35,7 @@ func (h *fakeHost) note(format string, args ...any) {
 }
 
 func (h *fakeHost) Catalog() bind.Catalog {
-	return bind.Catalog{Relations: emptyCatalog{}, Callables: emptyCatalog{}}
+	return bind.Catalog{Relations: emptyCatalog{}, SearchPath: emptyCatalog{}, Callables: emptyCatalog{}}
 }
 func (h *fakeHost) EvalContext() *expr.EvalContext { return h.ec }
 func (h *fakeHost) Notice(e *sqlstate.Error)       { h.note("%s: %s", e.Severity, e.Message) }
@@ -68,13 +68,15 @@ func (emptyCatalog) Functions(context.Context, string, string) ([]*catalog.Funct
 	return nil, nil
 }
 
+func (emptyCatalog) SearchSchemas(context.Context, bool) ([]*catalog.Schema, error) { return nil, nil }
+
 func (emptyCatalog) CollationByID(catalog.ID) *catalog.Collation { return nil }
 
 func (emptyCatalog) HasCasts() bool            { return false }
 func (emptyCatalog) HasAlteredFunctions() bool { return false }
 
 func (h *fakeHost) PlanContext() *bind.Context {
-	return &bind.Context{Catalog: bind.Catalog{Relations: emptyCatalog{}, Callables: emptyCatalog{}}, Registry: builtins.Registry(), Eval: h.ec, Auth: bind.Authorizer{Skip: bind.AllChecks}}
+	return &bind.Context{Catalog: bind.Catalog{Relations: emptyCatalog{}, SearchPath: emptyCatalog{}, Callables: emptyCatalog{}}, Registry: builtins.Registry(), Eval: h.ec, Auth: bind.Authorizer{Skip: bind.AllChecks}}
 }
 
 type fakePlan struct{ physical *plan.Physical }

@@ -46,7 +46,7 @@ func TestRulesStay(t *testing.T) {
 	}
 	text, err := replace(builtinRules(), all.String())
 	require.NoError(t, err)
-	require.Equal(t, "0025d64003daf5f7", fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))))
+	require.Equal(t, "dcf6741092c2b3c5", fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))))
 }
 
 func FuzzRules(f *testing.F) {

@@ -15,6 +15,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/spanlite/spanlite/sql/quote"
 )
 
 func main() {
@@ -37,7 +39,7 @@ func main() {
 	for _, r := range slices.Sorted(maps.Keys(rules)) {
 		to := rules[r]
 		if strings.ContainsAny(to, ` "`) {
-			to = `"` + strings.ReplaceAll(to, `"`, `""`) + `"`
+			to = quote.Ident(to) // the format quotes as SQL does
 		}
 		out = fmt.Appendln(out, strings.TrimSpace(string(r)+" "+to))
 	}

@@ -81,7 +81,9 @@ select scratch(1);
 select scratch(i) from generate_series(2, 3) i;
 select widened();
 create extension unaccent;
-select unaccent('½ ℌ ℗ Å K 𝐀𝛂 ª “a”');-- The prefix of an extension's settings is reserved.
+select unaccent('½ ℌ ℗ Å K 𝐀𝛂 ª “a”');
+
+-- The prefix of an extension's settings is reserved.
 create extension pg_trgm;
 select similarity('a', 'a');
 set pg_trgm.misspelt = 1;
