@@ -666,4 +666,4 @@ func (testHost) SequenceRow(context.Context, *catalog.Sequence) (types.Row, erro
 	return nil, errors.ErrUnsupported
 }
 
-func (*testDB) SearchSchemas(context.Context, bool) ([]*catalog.Schema, error)     { return nil, nil }
+func (*testDB) SearchSchemas(context.Context, bool) ([]*catalog.Schema, error) { return nil, nil }
