@@ -387,7 +387,10 @@ func (all *preparedStatements) compile(ps *preparedStatement) (err error) {
 func (all *preparedStatements) describe(ps *preparedStatement) error {
 	err := all.compile(ps)
 	if _, isCall := ps.stmt.AST.(*ast.Call); !isCall && sqlstate.CodeOf(err) == sqlstate.InsufficientPrivilege {
-		ps.compiled, err = all.planner.Describe(ps.stmt.AST, ps.declared)
+		// A statement that needs rewriting has no plain description. It fails now, with the error of its execution.
+		if described, failed := all.planner.Describe(ps.stmt.AST, ps.declared); failed == nil {
+			ps.compiled, err = described, nil
+		}
 	}
 	if err == nil {
 		ps.described = ps.compiled.Columns

@@ -156,7 +156,12 @@ func TestMergeOfWideRowsThatBothChange(t *testing.T) {
 					merged <- err
 				}()
 				exec(t, other, "SELECT pg_advisory_xact_lock(1); COMMIT")
-				assert.ErrorContains(t, <-merged, "already modified by an operation triggered by the current command", "%s, %s", change, body)
+				if err := <-merged; change == "DELETE FROM wide" { // as in PostgreSQL, the row is then not matched (deleted_by_function_rc.test)
+					assert.NoError(t, err, body)
+					assert.Equal(t, [][]string{{"0"}}, exec(t, s, "SELECT n FROM wide WHERE id = 20"), body)
+				} else {
+					assert.ErrorContains(t, err, "already modified by an operation triggered by the current command", "%s, %s", change, body)
+				}
 			}
 		}
 	})

@@ -219,7 +219,6 @@ select collation for (x), collation for (z), collation for (x collate "POSIX"), 
 select collation for (a) from two;
 -- Upper and lower case depend on the language
 select lower('HIJ İI' collate "tr-x-icu"), upper('hij ıi' collate "tr-x-icu"), initcap('hij ıstanbul istanbul' collate "tr-x-icu"), upper('straße' collate "de-x-icu"), upper('straße'), upper('άέ' collate "el-x-icu"), initcap('o''neil mc-donald x1y ŉa' collate "en-x-icu"), lower('ΑΣ' collate "el-x-icu"), lower('ΑΣ ΣΑ' collate "en-x-icu"), initcap('ijsland ijssel' collate "nl-x-icu"), initcap('hello WORLD_foo' collate "en-x-icu"), initcap('hello WORLD_foo 2nd');
--- @differs ICU treats the digit as the first letter of the word
 select initcap('2nd' collate "en-x-icu");
 create table turkish (x text collate "tr-x-icu");
 insert into turkish values ('HIJ'), ('İZMİR'), ('istanbul');

@@ -2,7 +2,6 @@
 select unaccent('é');
 create extension unaccent;
 select unaccent('Crème brûlée, Łódź, Straße, œuf — άλφα, ёж, 東京'), unaccent(''), unaccent(null), unaccent(E'e\u0301');
--- @differs the rules are those of PostgreSQL 15, because indexes contain their results
 select unaccent('½ ª');
 -- @each block = 191, 383 | 536, 539 | 902, 974 | 1024, 1119 | 7680, 7833 | 7840, 7929 | 64256, 64262 | 65281, 65374
 select string_agg(i || unaccent(chr(i)), ' ' order by i) from generate_series({block}) i where unaccent(chr(i)) <> chr(i);

@@ -63,7 +63,6 @@ select to_tsvector('nepali', 'अब');
 
 -- The template of unaccent
 create extension unaccent schema words;
--- @differs the rules are those of PostgreSQL 15, because indexes contain their results
 select md5(string_agg(words.unaccent(chr(i)), '' order by i)) from generate_series(1, 65535) i where i not between 55296 and 57343;
 create text search dictionary bare (template = words.unaccent, rules = unaccent);
 select tmplname, tmplnamespace::regnamespace::text from pg_ts_template order by 1;

@@ -41,6 +41,8 @@ select has_table_privilege({rel}::regclass, 'select'), has_any_column_privilege(
 -- @differs the columns of indexes are not in the catalog
 select has_column_privilege({rel}::regclass, 1::int2, 'select');
 select pg_stat_get_live_tuples({rel}::regclass) is null, pg_stat_get_dead_tuples({rel}::regclass) is null, pg_stat_get_numscans({rel}::regclass) is null;
+select pg_stat_get_vacuum_count({rel}::regclass) is null, pg_stat_get_autovacuum_count({rel}::regclass) is null, pg_stat_get_analyze_count({rel}::regclass) is null, pg_stat_get_autoanalyze_count({rel}::regclass) is null;
+select num_nulls(pg_stat_get_last_vacuum_time({rel}::regclass), pg_stat_get_last_autovacuum_time({rel}::regclass), pg_stat_get_last_analyze_time({rel}::regclass), pg_stat_get_last_autoanalyze_time({rel}::regclass)) >= 0;
 select row_security_active({rel}::regclass);
 select (pg_identify_object('pg_class'::regclass, {rel}::regclass, 0)).*;
 select pg_describe_object('pg_class'::regclass, {rel}::regclass, 0);
