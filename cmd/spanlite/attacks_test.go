@@ -650,8 +650,7 @@ func forbiddenFunction(t *testing.T, v *victim) {
 	} {
 		switch sql {
 		case "execute p":
-			v.refused(t, c, "42501", "prepare p as select peek()")
-			continue
+			v.must(t, c, "prepare p as select peek()") // as in PostgreSQL, only the execution needs the privilege
 		case "select * from through":
 			_, err := c.Exec(v.ctx, "create view through as select peek() as x").ReadAll()
 			if err != nil {
