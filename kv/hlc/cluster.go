@@ -17,6 +17,7 @@ func NewNodeClock(m Machine) *Clock {
 	c.machine, c.doubts = m, make(chan struct{}, 1)
 	wall, now := m.Now()
 	c.interval.Store(&Interval{At: now, Since: now, WallLead: wall - now})
+	c.wallLead.Store(int64(wall - now))
 	return c
 }
 
@@ -25,6 +26,7 @@ func (c *Clock) SetAlone() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.interval.Store(nil)
+	c.steadySince.Raise(c.Peek()) // the clock may have been set back while the node was down
 }
 
 // Alone reports whether the clock follows its source instead of a cluster.
@@ -136,7 +138,7 @@ func (c *Clock) AgeWithin(d time.Duration) time.Duration {
 	if d <= 0 || !c.Synchronized() {
 		return 0
 	}
-	if !c.Alone() {
+	if c.watchWall(); !c.Alone() {
 		d -= (slowdown + Spread).Of(d)
 	}
 	d -= c.Width() // the clock of a writer may be ahead, so its commit may look more recent than it is

@@ -96,6 +96,8 @@ type Clock struct {
 	bound     atomic.Uint64
 	// Up to steadySince, the time may have stood still: between two eras, or after the source of a lone clock was set back.
 	steadySince Maximum
+	// wallLead is the highest lead of a lone clock's wall time over its monotonic time since steadySince, as a time.Duration.
+	wallLead atomic.Int64
 
 	// machine and doubts are set by NewNodeClock. interval is nil while the clock is alone, and changes only under mu.
 	machine  Machine
@@ -132,6 +134,8 @@ func (c *Clock) Now() Timestamp {
 		if c.last.value.CompareAndSwap(last, next) {
 			if Timestamp(next).Sub(Timestamp(phys)) > contradiction && c.standsStill(Timestamp(next)) {
 				c.steadySince.Raise(Timestamp(next))
+			} else if Timestamp(phys).Sub(Timestamp(last)) > contradiction { // the wall clock may have jumped
+				c.watchWall()
 			}
 			return Timestamp(next)
 		}
@@ -142,6 +146,22 @@ func (c *Clock) Now() Timestamp {
 // reading may be older than ts.
 func (c *Clock) standsStill(ts Timestamp) bool {
 	return c.Alone() && ts.Sub(FromMicros(c.Physical())) > contradiction
+}
+
+// watchWall raises steadySince if the wall time of a lone clock has been set back. Timestamps do not show this if the node has been idle
+// for longer than the step. Earlier commits then look younger than they are.
+func (c *Clock) watchWall() {
+	if c.machine == nil || !c.Alone() {
+		return
+	}
+	wall, now := c.machine.Now()
+	switch lead, highest := wall-now, time.Duration(c.wallLead.Load()); {
+	case lead < highest-contradiction:
+		c.steadySince.Raise(c.Peek())
+		fallthrough
+	case lead > highest:
+		c.wallLead.CompareAndSwap(int64(highest), int64(lead))
+	}
 }
 
 // Update moves the clock forward, so that later Timestamps are above ts. The cluster's time must have reached ts.

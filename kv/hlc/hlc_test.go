@@ -103,3 +103,38 @@ func TestAgeWithinAfterSourceIsSetBack(t *testing.T) {
 	wall += time.Hour
 	require.Equal(t, time.Minute, c.AgeWithin(time.Minute))
 }
+
+// handMachine has clocks that move only when a test sets them.
+type handMachine struct{ wall, monotonic time.Duration }
+
+func (m *handMachine) Wall() time.Duration                  { return m.wall }
+func (m *handMachine) Now() (wall, monotonic time.Duration) { return m.wall, m.monotonic }
+func (m *handMachine) Nap(time.Duration) bool               { return false }
+
+// TestAgeWithinAfterIdleStep sets the clock back by less than the node has been idle or down. A commit is then older than it looks.
+func TestAgeWithinAfterIdleStep(t *testing.T) {
+	for _, name := range []string{"idle", "down", "after a step forward"} {
+		m := &handMachine{wall: 24 * time.Hour, monotonic: time.Second}
+		pass := func(d time.Duration) { m.wall, m.monotonic = m.wall+d, m.monotonic+d }
+		start := func() *Clock {
+			c := NewNodeClock(m)
+			c.SetAlone()
+			return c
+		}
+		c := start()
+		pass(time.Hour)
+		require.Equal(t, 5*time.Second, c.AgeWithin(5*time.Second), name)
+		if name == "after a step forward" {
+			m.wall += 58 * time.Second
+		}
+		commit := c.Now()
+		pass(time.Minute)
+		m.wall -= 58 * time.Second
+		if name == "down" {
+			c = start()
+		}
+		require.GreaterOrEqual(t, c.Now().Add(-max(0, c.AgeWithin(5*time.Second))), commit, name)
+		pass(time.Minute)
+		require.Equal(t, 5*time.Second, c.AgeWithin(5*time.Second), name)
+	}
+}
