@@ -19,6 +19,9 @@ func TestCommitIsNotBelowItsPremises(t *testing.T) {
 		{"SELECT nextval('s')", "", "INSERT INTO t VALUES (nextval('s'))", ""}, // the counter has reserved the number
 		{"ALTER SEQUENCE s CACHE 10", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
 		{"", "SELECT nextval('s')", "INSERT INTO t VALUES (nextval('s'))", "40001"},
+		{"", "SELECT nextval('s')", "INSERT INTO t VALUES (1)", "40001"}, // the client may have passed the number on
+		{"SELECT nextval('s')", "SELECT nextval('s')", "INSERT INTO t VALUES (2)", ""},
+		{"", "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT nextval('s'); COMMIT", "INSERT INTO t VALUES (1)", ""}, // the counter is backdated
 		{"", "", "INSERT INTO t VALUES (7); SELECT setval('s', 7)", "40001"},
 		{"", "INSERT INTO note VALUES ('one')", "INSERT INTO note VALUES ('two')", "40001"},
 		{"", "SELECT lo_create(0) FROM generate_series(1, 300)", "SELECT lo_create(0)", "40001"}, // more than the counter has reserved

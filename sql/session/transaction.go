@@ -1,11 +1,13 @@
 package session
 
 import (
+	"context"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/sequence"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/notify"
@@ -192,6 +194,7 @@ func (s *State) openTxn() {
 		AnyReplica:    s.Txn.AnyReplica,
 		Reserve:       s.reserveWrites,
 		Temporary:     s.Temp.store,
+		Numbers:       sequencesOf{s},
 	})
 	s.MaybeReadStandby()
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
@@ -357,3 +360,10 @@ func (t *Txn) Start(c *hlc.Clock) { t.Started, t.Date = c.Time().Now(), c.Date()
 
 // HasLocks reports whether the transaction has locked or written rows.
 func (t *Txn) HasLocks() bool { return t.KV != nil && !t.KV.Traceless() }
+
+// sequencesOf implements txn.Numbers for the database of a session.
+type sequencesOf struct{ s *State }
+
+func (n sequencesOf) CoveredSince(ctx context.Context) (hlc.Timestamp, error) {
+	return sequence.CoveredSince(ctx, n.s.Node.DB, n.s.Node.Catalog.Snapshot(), n.s.Database)
+}

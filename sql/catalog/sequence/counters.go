@@ -375,6 +375,23 @@ func (c *Counters) SequenceRows(ctx context.Context, seqs []*catalog.Sequence) (
 	return rows, nil
 }
 
+// CoveredSince implements txn.Numbers for the permanent sequences of a database. Its reads do not keep a counter from being backdated.
+func CoveredSince(ctx context.Context, db kv.Sender, s *catalog.Snapshot, database catalog.ID) (since hlc.Timestamp, err error) {
+	var b kv.Batch
+	for seq := range catalog.Referring[*catalog.Sequence](s, database) {
+		if schema, _ := s.ByID(seq.Schema).(*catalog.Schema); seq.Database == database && schema != nil && !schema.Temporary() {
+			b.Ops = append(b.Ops, Read(seq))
+		}
+	}
+	if len(b.Ops) > 0 {
+		err = db.Send(ctx, &b)
+	}
+	for i := range b.Ops {
+		since = max(since, b.Ops[i].TS)
+	}
+	return since, err
+}
+
 // Read returns the operation that reads the last allocated number. The stored number may be greater.
 func Read(seq *catalog.Sequence) kv.Op {
 	return kv.Op{Kind: kv.OpIncrement, Key: Key(seq.ID, seq.Incarnation), Ahead: numbersAhead}
