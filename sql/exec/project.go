@@ -1,12 +1,12 @@
 package exec
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -17,6 +17,11 @@ type projectOp struct {
 	exprs []expr.Expr
 	out   types.Batch
 	own   []*types.Vec
+	// order has the positions of the expressions that need an evaluation. In an INSERT, one with effects comes last unless rowByRow is set,
+	// so that it does not run for the rows after an error.
+	order []int
+	// inserts says that an INSERT reads all rows of the operator. So any error may wait for the earlier rows (run/failure.go).
+	inserts bool
 	// effects says that the expressions have side effects. rowByRow says that several calls have them.
 	effects, rowByRow bool
 	// alternates says that the input has effects too, so the operator asks it for one row at a time.
@@ -54,18 +59,41 @@ func newProject(r *execution, in run.Operator, n *plan.PProject) *projectOp {
 	p := &projectOp{r: r, in: in, exprs: exprs, dryRun: newDryRun(r, exprs...)}
 	p.out.Cols = make([]*types.Vec, len(exprs))
 	p.own = make([]*types.Vec, len(exprs))
-	if t := expr.TraitsOf(exprs...); t.Any(r.Plan.EffectsAbove(n.Input)) {
+	p.inserts = feedsInsert(r.Plan.Root, n)
+	effects := r.Plan.EffectsAbove(n.Input)
+	if t := expr.TraitsOf(exprs...); t.Any(effects) {
 		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
 		p.alternates = plan.PhysTraits(n.Input).Any(r.Plan.Effects())
 	}
+	p.order = make([]int, 0, len(exprs))
+	var last []int
 	for i, e := range exprs {
-		if _, ok := e.(*expr.ColumnRef); !ok {
-			p.own[i] = &types.Vec{}
-			p.grows = p.grows || mayGrow(e)
+		if _, ok := e.(*expr.ColumnRef); ok {
+			continue
+		}
+		p.own[i], p.grows = &types.Vec{}, p.grows || mayGrow(e)
+		if p.inserts && p.effects && !p.rowByRow && effects.In(e) {
+			last = append(last, i)
+		} else {
+			p.order = append(p.order, i)
 		}
 	}
+	p.order = append(p.order, last...)
 	p.pieceRows = projectFirstRows
 	return p
+}
+
+// feedsInsert reports whether root is an INSERT that gets the rows of n through projections only.
+func feedsInsert(root plan.PhysNode, n *plan.PProject) bool {
+	insert, ok := root.(*plan.PInsert)
+	if !ok {
+		return false
+	}
+	above, ok := insert.Input.(*plan.PProject)
+	for ok && above != n {
+		above, ok = above.Input.(*plan.PProject)
+	}
+	return ok
 }
 
 // mayGrow reports whether the values of an expression may be much longer than its operands.
@@ -177,27 +205,27 @@ func (p *projectOp) Next() (*types.Batch, error) {
 func (p *projectOp) computeAndLearn(b *types.Batch) (*types.Batch, error) {
 	out, err := p.compute(b)
 	if err != nil {
-		return p.rowsBeforeError(b, err)
+		return nil, err
 	}
 	if !p.grows {
 		return out, nil
 	}
-	size, n := 0, b.Len()
+	size, n := 0, out.Len()
 	for _, v := range p.own {
 		if v == nil || len(v.Bytes) == 0 {
 			continue
 		}
 		for k := range n {
-			size += len(v.Bytes[b.RowAt(k)])
+			size += len(v.Bytes[out.RowAt(k)])
 		}
 	}
 	p.pieceRows = min(max(projectBytes/max(size/max(n, 1), 1), 1), types.BatchSize)
 	return out, nil
 }
 
-// compute evaluates the expressions for the rows of b.
+// compute evaluates the expressions for the rows of b. If a row fails, it returns the earlier rows and sets p.failure, because their
+// consumer may have an error that comes first. For example, an INSERT may find a duplicate among them.
 func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
-	p.out.N, p.out.Sel = b.N, b.Sel
 	for i, e := range p.exprs {
 		if ref, ok := e.(*expr.ColumnRef); ok {
 			p.out.Cols[i] = b.Cols[ref.Ordinal]
@@ -205,38 +233,73 @@ func (p *projectOp) compute(b *types.Batch) (*types.Batch, error) {
 			p.out.Cols[i] = p.own[i]
 		}
 	}
-	if p.rowByRow {
-		_, err := p.eachRow(b)
-		return &p.out, err
-	}
-	for i, e := range p.exprs {
-		if p.own[i] == nil {
-			continue
-		}
-		if err := e.EvalBatch(p.r.Eval, b, p.own[i]); err != nil {
+	good, err := p.evaluate(b)
+	if err != nil {
+		if good == 0 || p.effects && !p.inserts || !sqlstate.CodeOf(err).DependsOnRows() {
 			return nil, err
 		}
+		p.failure, b = err, firstRowsOf(b, good)
 	}
+	p.out.N, p.out.Sel = b.N, b.Sel
 	return &p.out, nil
 }
 
-// eachRow evaluates all expressions for one row before it starts the next row. It returns the number of complete rows.
-func (p *projectOp) eachRow(b *types.Batch) (int, error) {
-	for i, own := range p.own {
-		if own != nil {
-			own.Init(p.exprs[i].Type())
-			own.Resize(b.N)
+// evaluate fills p.own. After an error, it returns the number of rows that are complete.
+func (p *projectOp) evaluate(b *types.Batch) (good int, failure error) {
+	if p.rowByRow {
+		return p.eachRow(b, p.order)
+	}
+	rows, failed := b, 0
+	for k, i := range p.order {
+		if failure != nil { // PostgreSQL evaluates the earlier expressions of the failing row
+			if rows = firstRowsOf(b, good); i < failed {
+				rows = firstRowsOf(b, good+1)
+			}
+			if rows.Len() == 0 {
+				continue
+			}
 		}
+		e := p.exprs[i]
+		// A function or a subquery cannot run again to find the failing row. Only an INSERT pays for knowing it anyway.
+		if !p.inserts || !expr.Has(e, expr.CallsUserCode|expr.RunsSubquery) {
+			err := e.EvalBatch(p.r.Eval, rows, p.own[i])
+			if err == nil {
+				continue
+			}
+			if !run.MayEvaluateAgain(err, e) || !p.inserts && !run.MayEvaluateAgain(err, p.exprs...) {
+				return 0, err
+			}
+		}
+		if n, err := p.eachRow(rows, p.order[k:k+1]); err != nil {
+			if good, failure, failed = n, err, i; !sqlstate.CodeOf(err).DependsOnRows() {
+				break
+			}
+		}
+	}
+	return good, failure
+}
+
+// firstRowsOf returns a view of the first n rows of b.
+func firstRowsOf(b *types.Batch, n int) *types.Batch {
+	view := &types.Batch{Cols: b.Cols, N: b.N, Sel: make([]uint16, n)}
+	for k := range n {
+		view.Sel[k] = uint16(b.RowAt(k))
+	}
+	return view
+}
+
+// eachRow evaluates some expressions for one row before it starts the next row. It returns the number of complete rows.
+func (p *projectOp) eachRow(b *types.Batch, which []int) (int, error) {
+	for _, i := range which {
+		p.own[i].Init(p.exprs[i].Type())
+		p.own[i].Resize(b.N)
 	}
 	var copied int64
 	for k := range b.Len() {
 		at := b.RowAt(k)
 		p.row = b.ReadRow(p.row[:0], at)
-		for i, e := range p.exprs {
-			if p.own[i] == nil {
-				continue
-			}
-			d, err := e.Eval(p.r.Eval, p.row)
+		for _, i := range which {
+			d, err := p.exprs[i].Eval(p.r.Eval, p.row)
 			if err != nil {
 				return k, err
 			}
@@ -247,20 +310,4 @@ func (p *projectOp) eachRow(b *types.Batch) (int, error) {
 		}
 	}
 	return b.Len(), nil
-}
-
-// rowsBeforeError is called after the expressions have failed for b. It returns the rows before the first failing one, if it can.
-func (p *projectOp) rowsBeforeError(b *types.Batch, cause error) (*types.Batch, error) {
-	if p.effects || b.Len() < 2 || !run.MayEvaluateAgain(cause, p.exprs...) {
-		return nil, cause
-	}
-	n, err := p.eachRow(b)
-	if n == 0 || err == nil || !run.IsDataError(err) {
-		return nil, cmp.Or(err, cause)
-	}
-	p.failure, p.out.Sel = err, make([]uint16, n)
-	for k := range n {
-		p.out.Sel[k] = uint16(b.RowAt(k))
-	}
-	return &p.out, nil
 }

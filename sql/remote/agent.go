@@ -166,7 +166,8 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 		r.status = unsuitable
 	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
-	case own != nil && dependsOnRows(own.Code) && s.Ctx.Cause() == nil && a.req.part.yields == statementResult:
+	case own != nil && own.Code.DependsOnRows() && s.Ctx.Cause() == nil && a.req.part.yields == statementResult:
+		// The statement may have waited for the rows. A repetition would have a later snapshot, and could succeed where PostgreSQL fails.
 		r.violation = []sqlstate.Error{*own}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
@@ -179,10 +180,6 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	}
 	txn.Abandon(ctx, t)
 }
-
-// dependsOnRows reports whether an error is the violation of a constraint, or an exception that PL/pgSQL has raised. The statement may have
-// waited for the rows that cause it. A repetition on the gateway would have a later snapshot, and could succeed where PostgreSQL fails.
-func dependsOnRows(code sqlstate.Code) bool { return code[:2] == "23" || code[:2] == "P0" }
 
 // runTraced calls run, within a trace span if the client traces the statement.
 func (a *agent) runTraced() (err error) {

@@ -125,6 +125,12 @@ func CodeOf(err error) Code {
 	return InternalError
 }
 
+// DependsOnRows reports whether the rows of a statement cause the error: by their number or their values, a constraint, the check of a
+// view, a conflict with a trigger, or an exception that PL/pgSQL has raised.
+func (c Code) DependsOnRows() bool {
+	return len(c) == 5 && slices.Contains([]Code{"21", "22", "23", "27", "44", "P0"}, c[:2])
+}
+
 // Transient reports whether an operation that has failed with c may succeed later. This is the case if it was cancelled or a
 // resource was exhausted.
 func (c Code) Transient() bool {

@@ -15,7 +15,7 @@ import (
 //
 // Only a data error in expressions without side effects may wait. A reader may stop early, and then nothing would undo the writes
 // of the failing row. Any other error drops the whole batch. A second evaluation, row by row, finds the failing row. So a statement
-// without errors pays nothing.
+// without errors pays nothing. An INSERT reads all rows of its projections, so their other errors may wait too.
 
 // IsDataError reports whether err has an SQLSTATE of class 22.
 func IsDataError(err error) bool { return strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") }

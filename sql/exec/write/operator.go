@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -120,6 +121,9 @@ func (o *changeOp) Close() {
 func (o *changeOp) eachPortion(process func() error) error {
 	for {
 		b, err := o.in.Next()
+		if sqlstate.CodeOf(err).DependsOnRows() { // an earlier row may fail first
+			return cmp.Or(process(), err)
+		}
 		if err != nil {
 			return err
 		}

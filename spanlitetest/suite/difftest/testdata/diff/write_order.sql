@@ -261,3 +261,20 @@ select attempt('{name}', '{mode}', 'insert on n_row', 'insert into n_ref values 
 select attempt('{name}', '{mode}', 'insert on n_row', 'update n_row set ref = 1', 'insert into n_row values (2, 2, 2)');
 select attempt('{name}', '{mode}', 'delete on n_ref', 'delete from n_row', 'delete from n_ref');
 select attempt('{name}', 'immediate', 'insert on n_plain', 'delete from n_plain', 'insert into n_plain values (2)');
+
+-- The first row that fails decides the error, whether its values or its constraints are wrong.
+create table e_row (id serial primary key, k int unique check (k <> 77), v int);
+insert into e_row (k) values (2);
+create function e_check(i int, bad int) returns int stable language plpgsql as $$ begin if i = bad then raise 'row %', i; end if; return i; end $$;
+-- @each value = 1 / (g - 4) | e_check(g, 4) | (select x from generate_series(1, 1 + g / 4) x) | 1 / (g - 1) | e_check(g, 1)
+insert into e_row (k, v) select g, {value} from generate_series(1, 5) g;
+insert into e_row (id, k, v) select 1000 + g, g, {value} from generate_series(1, 5) g;
+insert into e_row (id, k, v) select -g, g + 74, {value} from generate_series(1, 5) g;
+insert into e_row (v, k) select {value}, g + 1 / (g - 3) + 10 from generate_series(1, 5) g;
+insert into e_row (k, v) select g, 1 / (g - 2900) from generate_series(3000, 1, -1) g;
+insert into e_row (k, v) select g, 1 / (g - 2900) from generate_series(1, 3000) g;
+-- The rows after an error in the query draw no numbers.
+select setval('e_row_id_seq', 100);
+insert into e_row (k, v) select g + 10, 1 / (g - 4) from generate_series(1, 50) g;
+insert into e_row (k, v) select g + 10, e_check(g, 1) from generate_series(1, 50) g;
+select nextval('e_row_id_seq') < 110;
