@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -47,13 +45,13 @@ func (g *gateway) registerBackupCalls() {
 
 // protected returns the oldest timestamp that a backup or another reader of the history needs. If it cannot read the protections,
 // it protects all versions.
-func (c *cluster) protected(*kv.RangeDescriptor) hlc.Timestamp {
+func (c *cluster) protected() liveness.Protections {
 	ctx, cancel := context.WithTimeout(c.proc.ctx, 5*time.Second)
 	defer cancel()
 	least, err := liveness.Protected(ctx, c.dist, c.clock.Date())
 	if err != nil {
 		c.proc.log.Warn("garbage collection waits, because it cannot read which versions backups and streams still need", "error", err)
-		return 1
+		return liveness.Protections{Required: 1}
 	}
 	return least
 }

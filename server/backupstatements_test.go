@@ -205,7 +205,7 @@ func TestBackupsAndGarbageCollection(t *testing.T) {
 	c.await("SELECT status FROM spanlite_jobs WHERE job = "+job, "[cancelled]")
 	protected, err := liveness.Protected(ctx, n.cluster.dist, time.Now())
 	require.NoError(t, err)
-	require.Zero(t, protected)
+	require.Zero(t, protected.Required)
 }
 
 func TestArchivingOutlastsFailingBackup(t *testing.T) {

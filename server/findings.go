@@ -349,7 +349,7 @@ func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 	id, crossing := d.cluster.store.WorstCrossing()
 	v.Crossing = doctor.Crossing{Range: id, Share: crossing.Share, Reason: crossing.Reason}
 	if p.folder.dir != "" || cfg.FS != nil { // a node in memory does not promise its history
-		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom())
+		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom(d.cluster.isDroppedTable))
 	}
 	if err := p.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()

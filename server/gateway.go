@@ -117,6 +117,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
+	g.sql.Observer().IndexSizes = c.store.IndexSizes
 	g.sql.Observer().Blocks = func() (hit, read int64) {
 		m := c.disk.engine.Metrics()
 		return m.CacheHits, m.CacheMisses

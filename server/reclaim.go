@@ -1,6 +1,7 @@
 package server
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/retention"
@@ -65,8 +67,8 @@ func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 	if err != nil {
 		return r, err
 	}
-	if protected != 0 && protected <= upTo {
-		upTo = protected.Prev()
+	if protected.Required != 0 && protected.Required <= upTo {
+		upTo = protected.Required.Prev()
 		// A protection does not name its owner, which may be the transaction above.
 		r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or " + cmp.Or(r.HeldBy, "a long transaction")
 	}
@@ -119,6 +121,23 @@ func (g *gateway) oldestSnapshot(ctx context.Context) *observe.Activity {
 func (g *gateway) snapshotAgeMax() time.Duration {
 	stored := catalog.SystemSetting(g.catalog.Snapshot().ByID(catalog.ClusterSettings), settings.MaxSnapshotAge)
 	return settings.Age(settings.MaxSnapshotAge, stored)
+}
+
+// spanTTLs implements store.Config.SpanTTLs.
+func (c *cluster) spanTTLs() store.SpanTTLs {
+	g := c.proc.upper.gateway.Load()
+	if g == nil {
+		return store.UnknownTTLs
+	}
+	return c.retention.Tables.TTLs(g.catalog, c.retention.TTL)
+}
+
+// isDroppedTable reports whether all keys of a span belong to one table that no longer exists.
+func (c *cluster) isDroppedTable(span keys.Span) bool {
+	g := c.proc.upper.gateway.Load()
+	id, _, ok := keys.DecodeTable(span.Start)
+	return g != nil && ok && id >= keys.FirstUserTable && bytes.Compare(span.End, keys.TablePrefix(nil, id+1)) <= 0 &&
+		g.catalog.Snapshot().ByID(catalog.ID(id)) == nil
 }
 
 // protectSnapshots keeps the versions that the transactions of this node can read, until ctx ends.

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/tick"
 )
 
@@ -48,5 +49,68 @@ func TestHistoryInMemoryIsLimited(t *testing.T) {
 		reader("COMMIT")
 		require.Zero(t, storedMB())
 		require.Less(t, n.disk.engine.Metrics().DiskBytes, uint64(1<<20))
+	})
+}
+
+// TestTablesHaveTheirOwnHistory overwrites tables with different TTLs in one range, and lets time pass.
+func TestTablesHaveTheirOwnHistory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t, Config{ListenAddr: noSocket, SQLAddr: noSocket, GCTTL: 8 * time.Minute})
+		conn, err := pgconn.ConnectConfig(t.Context(), inProcess(t, n))
+		require.NoError(t, err)
+		t.Cleanup(func() { conn.Conn().Close() })
+		// run returns the first value of the last result, or the SQLSTATE.
+		run := func(sql string) string {
+			results, err := conn.Exec(t.Context(), sql).ReadAll()
+			if err != nil || len(results[len(results)-1].Rows) == 0 {
+				return code(err)
+			}
+			return string(results[len(results)-1].Rows[0][0])
+		}
+		const rows = "SELECT i, string_agg(md5(random()::text), '') AS v FROM generate_series(1, 1000) i, generate_series(1, 64) GROUP BY i"
+		require.Empty(t, run(`CREATE TABLE long (i int, v text) PARTITION BY LIST (i); CREATE TABLE part PARTITION OF long DEFAULT;
+			ALTER TABLE long SET (gc_ttl = '1d'); CREATE TABLE usual (i int, v text); CREATE UNLOGGED TABLE unlogged (i int, v text);
+			CREATE TABLE short (i int, v text) WITH (gc_ttl = 0); CREATE MATERIALIZED VIEW matview AS `+rows))
+		require.Equal(t, "22023", run("ALTER TABLE usual SET (gc_ttl = 'soon')"))
+		overwrite := func() (before string) {
+			time.Sleep(time.Second)
+			before = run("SELECT now()")
+			time.Sleep(time.Second)
+			for range 5 {
+				require.Empty(t, run("REFRESH MATERIALIZED VIEW matview"))
+				for _, table := range []string{"long", "usual", "unlogged", "short"} {
+					require.Empty(t, run("DELETE FROM "+table+"; INSERT INTO "+table+" TABLE matview"))
+				}
+			}
+			require.NoError(t, n.disk.engine.Flush())
+			return before
+		}
+		readable := func(at string) (tables []string) {
+			for _, table := range []string{"long", "usual", "unlogged", "short", "matview"} {
+				if run("SELECT 'ok' FROM (SELECT count(*) FROM "+table+") s AS OF SYSTEM TIME '"+at+"'") == "ok" {
+					tables = append(tables, table)
+				}
+			}
+			return tables
+		}
+		const large = "SELECT string_agg(name, ' ' ORDER BY name) FROM spanlite_tables WHERE bytes > 4e6 AND bytes = pg_total_relation_size(relid)"
+
+		first := overwrite()
+		require.Equal(t, "matview part short unlogged usual", run(large))
+		time.Sleep(5 * time.Minute)
+		require.Equal(t, []string{"long", "usual"}, readable(first))
+		time.Sleep(13 * time.Minute)
+		require.Equal(t, []string{"long"}, readable(first))
+		require.NoError(t, n.disk.engine.Flush())
+		require.NoError(t, n.disk.engine.Compact(t.Context(), keys.Span{Start: keys.KeyMin, End: keys.KeyMax}))
+		require.Equal(t, "part", run(large))
+
+		// A short history does not prevent an incremental backup.
+		location := t.TempDir()
+		run("BACKUP INTO '" + location + "'")
+		overwrite()
+		time.Sleep(5 * time.Minute)
+		run("BACKUP INTO LATEST IN '" + location + "'")
+		require.Equal(t, "2", run("SELECT count(*) FROM spanlite_jobs WHERE kind = 'backup' AND status = 'succeeded'"))
 	})
 }

@@ -106,6 +106,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 		}),
 		RangeMaxBytes:       p.cfg.RangeMaxBytes,
 		GCTTL:               c.retention.GCTTL,
+		SpanTTLs:            c.spanTTLs,
 		ScanInterval:        min(max(p.cfg.GCTTL, time.Minute), 10*time.Minute), // a short TTL is meant to free space soon
 		ConsistencyInterval: consistencyInterval,
 		Protected:           c.protected,

@@ -21,12 +21,12 @@ func tablesView() *catalog.Virtual {
 	v.Readers = catalog.RoleReadAllStats
 	v.Scan = func(ctx context.Context, env *catalog.VirtualEnv, _ catalog.Lookup, emit func(types.Row) error) error {
 		return eachTable(ctx, env, func(t *tableFigures) error {
-			reads, indexBytes := t.indexes.Reads(t.Table), t.stats.AllIndexBytes(t.Table)
+			reads, indexBytes := t.indexes.Reads(t.Table), t.size.Indexes()
 			return emit(types.Row{
 				types.NewString(t.database), types.NewString(t.schema), types.NewString(t.Name), types.NewOID(types.OID(t.ID)),
-				types.NewInt(int64(t.stats.Bytes() + indexBytes)), types.NewInt(t.usage.LiveRows()),
+				types.NewInt(t.size.Rows() + indexBytes), types.NewInt(t.usage.LiveRows()),
 				types.NewInt(reads.Full + reads.Scans), types.NewInt(reads.FullRows + reads.Rows),
-				types.NewInt(t.usage.Inserted + t.usage.Updated + t.usage.Deleted), types.NewInt(reads.Full), types.NewInt(int64(indexBytes)),
+				types.NewInt(t.usage.Inserted + t.usage.Updated + t.usage.Deleted), types.NewInt(reads.Full), types.NewInt(indexBytes),
 			})
 		})
 	}
@@ -53,7 +53,7 @@ func indexesView() *catalog.Virtual {
 				}
 				err := emit(types.Row{
 					types.NewString(t.database), types.NewString(t.schema), types.NewString(t.Name), types.NewString(x.Name),
-					types.NewBool(x.Unique), types.NewInt(int64(t.stats.IndexBytes(t.Table, x))), types.NewInt(t.indexes.Of(t.Table, x).Scans),
+					types.NewBool(x.Unique), types.NewInt(t.size.Index(x)), types.NewInt(t.indexes.Of(t.Table, x).Scans),
 					types.NewBool(x.Constraint != 0), types.NewOID(types.OID(t.ID)), types.NewOID(types.OID(x.OID)),
 					types.NewBool(t.Partitioned()), parent,
 				})
@@ -67,11 +67,11 @@ func indexesView() *catalog.Virtual {
 	return v
 }
 
-// tableFigures is a table with its statistics, and its usage on all nodes.
+// tableFigures is a table with its size, and its usage on all nodes.
 type tableFigures struct {
 	*catalog.Table
 	database, schema string
-	stats            *stats.Table // nil if the table has none
+	size             stats.Size
 	usage            stats.TableUsage
 	indexes          stats.IndexesUsage
 }
@@ -94,7 +94,7 @@ func eachTable(ctx context.Context, env *catalog.VirtualEnv, f func(*tableFigure
 	for d := range all.All {
 		switch d := d.(type) {
 		case *catalog.Table:
-			tables = append(tables, tableFigures{Table: d, stats: host.Statistics().TableStatistics(ctx, d.ID)})
+			tables = append(tables, tableFigures{Table: d, size: host.Statistics().TableSize(ctx, d)})
 		case *catalog.Database, *catalog.Schema:
 			names[d.Head().ID] = d.Head().Name
 		}

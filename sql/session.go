@@ -144,7 +144,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 
 	*s.host = host.Session{
 		Node: srv.host, State: state, Variables: s.variables, Access: s.access, Recorder: s.recorder, Notifications: s.notifications, Portals: s.portals,
-		Catalog: host.Catalog{Queries: srv.queries, State: state, Access: s.access, Planner: s.planner, Executor: s.executor},
+		Catalog: host.Catalog{Node: srv.host, State: state, Access: s.access, Planner: s.planner, Executor: s.executor},
 	}
 	s.routineHost = routine.Host{
 		Session: routineSession{s}, Planner: query.RoutinePlanner{Executor: s.executor},

@@ -19,12 +19,32 @@ const protectionPrefix = "protected/"
 type protection struct {
 	From  hlc.Timestamp `json:"from"`
 	Until time.Time     `json:"until"`
+	// Weak marks a protection that belongs to Protections.Wanted.
+	Weak bool `json:"weak,omitempty"`
+}
+
+// Protections has the oldest timestamps whose versions are protected. 0 means that there is no such protection.
+type Protections struct {
+	// Required must be respected in any case.
+	Required hlc.Timestamp
+	// Wanted is for readers that have another way, such as an incremental backup that a full one can replace. Full disks and
+	// operators override it.
+	Wanted hlc.Timestamp
 }
 
 // Protect prevents garbage collection of all versions that are visible at the timestamp oldest or later. The protection ends at
 // expiry. To extend it, the caller must repeat the call with the same name before then.
 func Protect(ctx context.Context, s kv.Sender, name string, oldest hlc.Timestamp, expiry time.Time) error {
-	value, err := json.Marshal(protection{oldest, expiry})
+	return protection{From: oldest, Until: expiry}.put(ctx, s, name)
+}
+
+// ProtectWeakly is like Protect, for Protections.Wanted.
+func ProtectWeakly(ctx context.Context, s kv.Sender, name string, oldest hlc.Timestamp, expiry time.Time) error {
+	return protection{From: oldest, Until: expiry, Weak: true}.put(ctx, s, name)
+}
+
+func (p protection) put(ctx context.Context, s kv.Sender, name string) error {
+	value, err := json.Marshal(p)
 	if err != nil {
 		return err
 	}
@@ -39,7 +59,7 @@ func LastingProtection(name string, oldest hlc.Timestamp) (key keys.Key, value [
 
 // Protection is like LastingProtection, but expires. expiry must be before the year 10000.
 func Protection(name string, oldest hlc.Timestamp, expiry time.Time) (key keys.Key, value []byte) {
-	value, _ = json.Marshal(protection{oldest, expiry})
+	value, _ = json.Marshal(protection{From: oldest, Until: expiry})
 	return keys.System(protectionPrefix + name), value
 }
 
@@ -48,19 +68,23 @@ func Unprotect(ctx context.Context, s kv.Sender, name string) error {
 	return s.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpDelete, Key: keys.System(protectionPrefix + name)}}})
 }
 
-// Protected returns the smallest timestamp that is protected now, or zero if there is none. It removes expired protections.
-func Protected(ctx context.Context, s kv.Sender, now time.Time) (least hlc.Timestamp, err error) {
+// Protected returns the protections that are valid now. It removes expired protections.
+func Protected(ctx context.Context, s kv.Sender, now time.Time) (oldest Protections, err error) {
 	var over []string
 	err = scanPrefix(ctx, s, protectionPrefix, func(name string, value []byte) error {
 		var p protection
 		if err := json.Unmarshal(value, &p); err != nil {
 			return fmt.Errorf("protection %q: %w", name, err)
 		}
+		least := &oldest.Required
+		if p.Weak {
+			least = &oldest.Wanted
+		}
 		switch {
 		case p.Until.Before(now):
 			over = append(over, name)
-		case least == 0 || p.From < least:
-			least = p.From
+		case *least == 0 || p.From < *least:
+			*least = p.From
 		}
 		return nil
 	})
@@ -69,7 +93,7 @@ func Protected(ctx context.Context, s kv.Sender, now time.Time) (least hlc.Times
 			err = Unprotect(ctx, s, name)
 		}
 	}
-	return least, err
+	return oldest, err
 }
 
 // IsOwnRow reports whether a system row describes the nodes and ranges of this cluster. Such a row is useless in a copy of the

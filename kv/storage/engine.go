@@ -305,6 +305,12 @@ func (e *Engine) Compact(ctx context.Context, span keys.Span) error {
 	return e.db.Compact(ctx, AppendKey(nil, span.Start), AppendKey(nil, span.End), true)
 }
 
+// DiskBytes estimates the size of a span in the files of the engine. It returns 0 if the files cannot be read.
+func (e *Engine) DiskBytes(span keys.Span) int64 {
+	size, _ := e.db.EstimateDiskUsage(AppendKey(nil, span.Start), AppendKey(nil, span.End))
+	return int64(size)
+}
+
 // FS returns the file system of the engine.
 func (e *Engine) FS() vfs.FS { return e.fs }
 

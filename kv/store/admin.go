@@ -110,6 +110,8 @@ type RangeInfo struct {
 	Applied     uint64       `json:"applied"`
 	Frozen      bool         `json:"frozen,omitempty"`
 	Error       string       `json:"error,omitempty"`
+	// GCThreshold is the timestamp at or below which reads are refused.
+	GCThreshold hlc.Timestamp `json:"gc_threshold,omitempty"`
 
 	// Only the leaseholder sets the following fields. Load is the estimated CPU time in ms per second. Idle is how long the range has
 	// had almost none. LastChange is the last move or split with its reason.
@@ -265,6 +267,7 @@ func (s *Store) info(h *handle) RangeInfo {
 	i := RangeInfo{
 		Desc: *d, Store: s.id.Store, Leads: h.holdsLease(), Bytes: st.Bytes(), Keys: st.Keys, Versions: st.Versions,
 		Intents: st.Intents, Locks: h.r.LockCount(), QPS: rate.qps, Load: rate.load, Applied: uint64(applied), Frozen: h.r.Frozen(),
+		GCThreshold: h.r.GCThreshold(),
 	}
 	for _, rd := range d.Replicas {
 		if rd.Replica == l.Leader.Replica {

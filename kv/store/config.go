@@ -52,11 +52,12 @@ type Config struct {
 
 	// RangeMaxBytes is the size in bytes above which a range splits. Default 512 MB.
 	RangeMaxBytes int64
-	// GCTTL returns how long old versions of a range are kept. If it is nil, they are kept for 4 h.
-	GCTTL func(*kv.RangeDescriptor) time.Duration
-	// Protected returns the smallest timestamp at which a backup or a feed still reads the range, or zero if there is none. May
-	// be nil.
-	Protected func(*kv.RangeDescriptor) hlc.Timestamp
+	// GCTTL returns how long old versions are kept by default. If it is nil, they are kept for 4 h.
+	GCTTL func() time.Duration
+	// SpanTTLs returns the exceptions from GCTTL. It must not block. If it is nil, there are none.
+	SpanTTLs func() SpanTTLs
+	// Protected returns the versions that readers such as backups and feeds still need. If it is nil, there are none.
+	Protected func() liveness.Protections
 	// Placement configures how replicas and leases are distributed.
 	Placement placement.Config
 	// Processors describes the processors of the node.
@@ -133,7 +134,13 @@ func (c Config) withDefaults() Config {
 	c.SplitHoldOff = cmp.Or(c.SplitHoldOff, 3*time.Second)
 	c.CatchUpTimeout = cmp.Or(c.CatchUpTimeout, 10*time.Minute)
 	if c.GCTTL == nil {
-		c.GCTTL = func(*kv.RangeDescriptor) time.Duration { return 4 * time.Hour }
+		c.GCTTL = func() time.Duration { return 4 * time.Hour }
+	}
+	if c.SpanTTLs == nil {
+		c.SpanTTLs = func() SpanTTLs { return nil }
+	}
+	if c.Protected == nil {
+		c.Protected = func() (none liveness.Protections) { return none }
 	}
 	if c.Policies == nil {
 		none := new(placement.Policies)

@@ -67,6 +67,9 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 	if recent {
 		return 0, nil
 	}
+	if s.gc.historyBorder(h.r.Desc()) != nil {
+		s.queues.split.add(id)
+	}
 	st := h.r.Stats()
 	if st.Intents > 0 {
 		if err := s.cleanIntents(ctx, h); err != nil {
@@ -101,7 +104,7 @@ func (s *Store) processGC(ctx context.Context, id keys.RangeID, h *handle) (time
 	versions, _, err := s.gc.collect(ctx, id, h, s.gc.threshold(h.r.Desc()))
 	if err == nil && int64(versions) < garbage/2 {
 		h.mu.Lock()
-		h.mu.vainUntil = now + (s.cfg.GCTTL(h.r.Desc()) / gcVainPart).Microseconds()
+		h.mu.vainUntil = now + (s.gc.ttl(h.r.Desc()) / gcVainPart).Microseconds()
 		h.mu.Unlock()
 	}
 	return 0, err
@@ -162,21 +165,20 @@ func (c *collector) pins(ctx context.Context, threshold hlc.Timestamp) (kv.Pins,
 
 // threshold returns the timestamp up to which old versions of a range may be removed.
 func (c *collector) threshold(d *kv.RangeDescriptor) hlc.Timestamp {
-	ttl := c.cfg.GCTTL(d)
+	now, protected := c.cfg.Clock.Peek(), c.cfg.Protected()
+	threshold := below(protected.Wanted, now.Add(-c.ttl(d)))
 	if c.scarce.Load().shortageOf(d).shortensHistory() {
-		ttl = min(ttl, ScarceGCTTL)
+		threshold = max(threshold, now.Add(-ScarceGCTTL))
 	}
-	return c.belowProtections(d, c.cfg.Clock.Peek().Add(-ttl))
+	return below(protected.Required, threshold)
 }
 
-// belowProtections lowers a threshold so that it spares all protected versions.
-func (c *collector) belowProtections(d *kv.RangeDescriptor, threshold hlc.Timestamp) hlc.Timestamp {
-	if c.cfg.Protected != nil {
-		if p := c.cfg.Protected(d); p != 0 {
-			threshold = min(threshold, p.Prev())
-		}
+// below lowers a threshold so that it spares the versions that are visible at a protected timestamp, unless that is 0.
+func below(protected, threshold hlc.Timestamp) hlc.Timestamp {
+	if protected == 0 {
+		return threshold
 	}
-	return threshold
+	return min(threshold, protected.Prev())
 }
 
 // AdminGC removes old versions in a range now, however few there are. This store must be the leaseholder.
@@ -192,7 +194,7 @@ func (s *Store) AdminGC(ctx context.Context, id keys.RangeID) (versions int, byt
 // of a range in which this would free less than gcMinBytes.
 func (c *collector) reclaim(ctx context.Context, id keys.RangeID, h *handle, threshold hlc.Timestamp) (versions int, bytes int64, err error) {
 	d := h.r.Desc()
-	threshold = c.belowProtections(d, min(threshold, c.cfg.Clock.Peek()))
+	threshold = below(c.cfg.Protected().Required, min(threshold, c.cfg.Clock.Peek()))
 	pins, err := c.pins(ctx, threshold)
 	if err != nil {
 		return 0, 0, err
@@ -232,7 +234,7 @@ func (c *collector) collect(ctx context.Context, id keys.RangeID, h *handle, thr
 		if err := h.r.SetGCThreshold(ctx, threshold); err != nil {
 			return err
 		}
-		if f := c.cfg.Events.HistoryShortened; f != nil && threshold > c.cfg.Clock.Peek().Add(-c.cfg.GCTTL(d)) {
+		if f := c.cfg.Events.HistoryShortened; f != nil && threshold > c.cfg.Clock.Peek().Add(-c.ttl(d)) {
 			f(id, threshold)
 		}
 		pins, err = c.pins(ctx, threshold)
@@ -291,7 +293,8 @@ func (c *collector) collect(ctx context.Context, id keys.RangeID, h *handle, thr
 		f(id, versions, bytes)
 	}
 	if id == keys.MetaRangeID {
-		err = branch.ForgetPins(ctx, c.sender(), h.r.GCThreshold())
+		// A branch can be read for as long as its source has the history.
+		err = branch.ForgetPins(ctx, c.sender(), min(h.r.GCThreshold(), c.cfg.Clock.Peek().Add(-c.cfg.SpanTTLs().longest())))
 	}
 	return versions, bytes, err
 }
@@ -338,10 +341,13 @@ func (c *collector) processCompact(ctx context.Context, _ keys.RangeID, h *handl
 	return 0, err
 }
 
-// HistoryFrom returns the latest GC threshold of this store's replicas. Reads at or below it fail in at least one range.
-func (s *Store) HistoryFrom() (from hlc.Timestamp) {
+// HistoryFrom returns the latest GC threshold of this store's replicas. Reads at or below it fail in at least one range. It ignores the
+// ranges with a shorter TTL than the default, and those for which unused returns true.
+func (s *Store) HistoryFrom(unused func(keys.Span) bool) (from hlc.Timestamp) {
 	s.table.each(func(_ keys.RangeID, h *handle) bool {
-		from = max(from, h.r.GCThreshold())
+		if d := h.r.Desc(); d != nil && s.gc.ttl(d) >= s.cfg.GCTTL() && !unused(keys.Span{Start: d.Start, End: d.End}) {
+			from = max(from, h.r.GCThreshold())
+		}
 		return true
 	})
 	return from

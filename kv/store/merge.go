@@ -257,7 +257,7 @@ func (h *handle) asNeighbour() placement.Neighbour {
 }
 
 // shouldMerge reports whether a range with data should be merged into left. A store must have made the boundary between them.
-func (s *Store) shouldMerge(ctx context.Context, left *kv.RangeDescriptor, h *handle) (bool, error) {
+func (s *Store) shouldMerge(ctx context.Context, left *RangeInfo, h *handle) (bool, error) {
 	automatic, err := liveness.IsAutomatic(ctx, s.cluster.Load().Sender, h.r.RangeID())
 	if err != nil {
 		return false, err
@@ -266,14 +266,10 @@ func (s *Store) shouldMerge(ctx context.Context, left *kv.RangeDescriptor, h *ha
 		h.pinned.Store(true)
 		return false, nil
 	}
-	if lh := s.table.get(left.RangeID); lh != nil && h.company().rejoin == left.RangeID {
-		return rangeStats(lh.r)+rangeStats(h.r) < s.cfg.RangeMaxBytes, nil // either may have merged since the review
+	if h.company().rejoin == left.Desc.RangeID {
+		return left.Bytes+rangeStats(h.r) < s.cfg.RangeMaxBytes, nil // either may have merged since the review
 	}
-	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbInfo, Range: left.RangeID})
-	if err != nil || len(reply.Ranges) != 1 {
-		return false, err
-	}
-	other := placement.Neighbour{Bytes: reply.Ranges[0].Bytes, Idle: reply.Ranges[0].Idle}
+	other := placement.Neighbour{Bytes: left.Bytes, Idle: left.Idle}
 	return placement.ShouldMerge(s.cfg.Placement, s.cfg.RangeMaxBytes, other, h.asNeighbour()), nil
 }
 
@@ -291,13 +287,17 @@ func (s *Store) giveToNeighbour(ctx context.Context, h *handle) error {
 			return nil
 		}
 	}
+	reply, err := s.askLeader(ctx, left, &AdminRequest{Verb: VerbInfo, Range: left.RangeID})
+	if own := s.info(h); err != nil || len(reply.Ranges) != 1 || s.gc.mergeLosesHistory(&reply.Ranges[0], &own) {
+		return err
+	}
 	reason := "merge: the range is empty"
 	if !h.emptied.Load() {
 		reason = "merge: both ranges are small and idle"
 		if h.company().rejoin != 0 {
 			reason = "merge: the split has not paid"
 		}
-		if ok, err := s.shouldMerge(ctx, left, h); !ok {
+		if ok, err := s.shouldMerge(ctx, &reply.Ranges[0], h); !ok {
 			return err
 		}
 	}

@@ -128,7 +128,7 @@ func splittable(r *replica.Replica) int64 {
 	return st.KeyBytes + st.ValueBytes
 }
 
-// processSplit splits a range that is too large, has too much load, or has tables with different placement policies.
+// processSplit splits a range that is too large, has too much load, or has tables with different placement policies or GC TTLs.
 func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (time.Duration, error) {
 	if id == keys.MetaRangeID {
 		return 0, nil
@@ -146,7 +146,7 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 	if err != nil || key == nil {
 		return 0, err
 	}
-	_, right, err := s.split(ctx, id, key, true)
+	left, right, err := s.split(ctx, id, key, true)
 	if err != nil {
 		if _, ok := errors.AsType[*kv.NotLeaseholderError](err); ok {
 			return 0, nil
@@ -157,10 +157,14 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 	if f := s.cfg.Events.BoundsChanged; f != nil {
 		f(id, "split: "+reason)
 	}
-	// Each half may still be too large.
-	s.checkSize(id, h)
-	if rh := s.table.get(right.RangeID); rh != nil {
-		s.checkSize(right.RangeID, rh)
+	// Each half may need another split.
+	for _, d := range []*kv.RangeDescriptor{left, right} {
+		if half := s.table.get(d.RangeID); half != nil {
+			s.checkSize(d.RangeID, half)
+		}
+		if s.gc.historyBorder(d) != nil {
+			s.queues.split.add(d.RangeID)
+		}
 	}
 	return 0, nil
 }
@@ -169,6 +173,9 @@ func (s *Store) processSplit(ctx context.Context, id keys.RangeID, h *handle) (t
 func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescriptor) (key keys.Key, reason string, err error) {
 	if key := s.policies().Boundary(d.Start, d.End); key != nil {
 		return key, "its tables have different placement policies", nil
+	}
+	if key := s.gc.historyBorder(d); key != nil {
+		return key, "its tables have different GC TTLs", nil
 	}
 	if size := splittable(h.r); size > s.cfg.RangeMaxBytes {
 		key, err = h.r.FindSplitKey(ctx)

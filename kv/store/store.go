@@ -564,11 +564,15 @@ func sameHealth(a, b []placement.Store) bool {
 func (s *Store) scan(ctx context.Context) {
 	step := max(s.cfg.ScanInterval/600, 10*time.Millisecond)
 	var round []keys.RangeID
-	for at := 0; ; {
+	for at, shortScan := 0, time.Now(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.After(step):
+		}
+		if time.Since(shortScan) >= shortScanInterval {
+			shortScan = time.Now()
+			s.collectShortLived()
 		}
 		if at >= len(round) {
 			round, at = round[:0], 0

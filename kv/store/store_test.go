@@ -4,7 +4,6 @@ package store
 // the real replicas, transaction protocol and sender.
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +78,7 @@ func newNodeWithoutHistory(t *testing.T) *cluster {
 	ttl.Store(int64(time.Hour))
 	defer ttl.Store(0)
 	return newCluster(t, 1, func(cfg *Config) {
-		cfg.GCTTL = func(*kv.RangeDescriptor) time.Duration { return time.Duration(ttl.Load()) }
+		cfg.GCTTL = func() time.Duration { return time.Duration(ttl.Load()) }
 	})
 }
 
@@ -943,12 +942,9 @@ func TestConcurrentCollections(t *testing.T) {
 func TestEmptiedRangeIsMerged(t *testing.T) {
 	var ttl atomic.Int64
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.GCTTL = func(d *kv.RangeDescriptor) time.Duration {
-			if bytes.Compare(d.Start, tkey(20)) < 0 {
-				return time.Hour // otherwise a collection could overtake a read of the system's data
-			}
-			return time.Duration(ttl.Load())
-		}
+		cfg.GCTTL = func() time.Duration { return time.Duration(ttl.Load()) }
+		// Without this, a collection could overtake a read of the system's data.
+		cfg.SpanTTLs = func() SpanTTLs { return SpanTTLs{{keys.Span{Start: keys.KeyMin, End: keys.TableMin}, time.Hour}} }
 		cfg.ScanInterval = 100 * time.Millisecond
 	})
 	for i := range 60 {

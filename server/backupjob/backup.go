@@ -375,7 +375,12 @@ func (b *Service) write(ctx context.Context, run *job.Run, spec backupJob) (*bac
 		return nil, err
 	}
 	defer loc.Close()
-	return b.WriteLayer(ctx, loc, spec.Place, spec.Layer, true, reportTo(run, spec.Layer))
+	m, err := b.WriteLayer(ctx, loc, spec.Place, spec.Layer, true, reportTo(run, spec.Layer))
+	if err != nil {
+		return nil, err
+	}
+	// An incremental backup may follow within the default GC TTL. It also needs the changes of the tables with a shorter one.
+	return m, liveness.ProtectWeakly(ctx, b.Sender, "backup/"+spec.Place.ID, m.UpTo, b.Clock.Date().Add(b.Schema.Config.GCTTL))
 }
 
 // reportTo returns a function that shows the progress of a layer in spanlite_jobs. Each attempt begins with the fraction 0, which

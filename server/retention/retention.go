@@ -1,5 +1,7 @@
 // Package retention adapts the history of the data to the sessions that read it.
 //
+// Tables finds the tables that have their own GC TTL.
+//
 // A Protector keeps the versions of open snapshots beyond the GC TTL.
 //
 // A Keeper limits the history of a single node in memory. Each test of an application leaves a dropped database behind. If the node
@@ -12,7 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
@@ -34,7 +35,8 @@ type Keeper struct {
 	// TTL is the configured time.
 	TTL time.Duration
 	// Now returns the time as sessions see it. Tests may move it.
-	Now func() time.Time
+	Now    func() time.Time
+	Tables Tables
 	// sessions is set during an early collection.
 	sessions atomic.Pointer[Sessions]
 }
@@ -43,7 +45,7 @@ type Keeper struct {
 type Sessions func() []observe.Activity
 
 // GCTTL implements store.Config.GCTTL.
-func (k *Keeper) GCTTL(*kv.RangeDescriptor) time.Duration {
+func (k *Keeper) GCTTL() time.Duration {
 	sessions := k.sessions.Load()
 	if sessions == nil {
 		return k.TTL

@@ -47,7 +47,7 @@ const protectIntervalMin = 100 * time.Millisecond
 
 // Run maintains the protection until ctx ends. It calls failed if a write fails, and then tries again.
 func (p *Protector) Run(ctx context.Context, failed func(error)) {
-	shortest := min(p.TTL, store.ScarceGCTTL)
+	shortest := min(p.TTL, store.ShortestGCTTL)
 	interval, name := max(shortest/8, protectIntervalMin), "snapshots/"+p.Node.String()
 	for protected := false; kv.Sleep(ctx, tick.Until(interval)) == nil; {
 		now := p.Now()

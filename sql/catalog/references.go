@@ -45,6 +45,9 @@ func indexKeys(d Descriptor) []ID {
 	for _, o := range optionsOf(d) {
 		ids = append(ids, nameHash(0, o.Name))
 	}
+	if t, ok := d.(*Table); ok && t.ShortLived() {
+		ids = append(ids, nameHash(0, GCTTLOption))
+	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
 }

@@ -51,7 +51,7 @@ type Table struct {
 	// ValidFrom is the timestamp from which the data of this version are complete. It is set if older snapshots would see
 	// incomplete data, as after an index build or a bulk load. A transaction with an earlier read timestamp must not use this
 	// version. See also Snapshot.Date.
-	ValidFrom hlc.Timestamp `d:"13"` // number 14 was reserved for a gc.ttl of the table
+	ValidFrom hlc.Timestamp `d:"13"` // number 14 is not used
 	// OnCommit is what happens to a temporary table at commit. 0 means nothing.
 	OnCommit    byte `d:"15"`
 	StoredQuery `d:"inline"`

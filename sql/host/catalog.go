@@ -16,7 +16,7 @@ import (
 
 // Catalog implements sysfunc.Host.
 type Catalog struct {
-	Queries  *query.Node
+	Node     *Node
 	State    *session.State
 	Access   *access.Checker
 	Planner  *query.Planner
@@ -58,11 +58,11 @@ func (h *Catalog) PlanContext(coll *catalog.Collection) *bind.Context {
 	return pc
 }
 
-// TableStats implements sysfunc.Host.
-func (h *Catalog) TableStats(ctx context.Context, table catalog.ID) *stats.Table {
+// TableSize implements sysfunc.Host.
+func (h *Catalog) TableSize(ctx context.Context, t *catalog.Table) stats.Size {
 	_ = h.State.RequireGateway() // the estimates differ between nodes
-	return h.Queries.Analyst.Table(ctx, table)
+	return h.Node.size(ctx, t)
 }
 
 // Registry implements sysfunc.Host.
-func (h *Catalog) Registry() *expr.Registry { return h.Queries.Registry }
+func (h *Catalog) Registry() *expr.Registry { return h.Node.Queries.Registry }

@@ -14,6 +14,7 @@
 package host
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -40,6 +41,8 @@ type Node struct {
 	Settings map[string]string
 	Temp     *run.TempSpace
 	Started  time.Time
+
+	measured atomic.Pointer[measurement]
 }
 
 // Local reaches the sessions of this node.

@@ -261,6 +261,11 @@ func (s *Session) TableStatistics(ctx context.Context, id catalog.ID) *stats.Tab
 	return s.Node.Queries.Analyst.Table(ctx, id)
 }
 
+// TableSize implements system.Statistics.
+func (s *Session) TableSize(ctx context.Context, t *catalog.Table) stats.Size {
+	return s.Node.size(ctx, t)
+}
+
 // LoadStatistics implements system.Statistics.
 func (s *Session) LoadStatistics(ctx context.Context) error {
 	return s.Node.Queries.Analyst.LoadAll(ctx)

@@ -44,6 +44,8 @@ type Node struct {
 	// Blocks returns the numbers of blocks that the node's store has found in its cache, and read from its disk. It may be nil, and
 	// must be set before the node serves.
 	Blocks func() (hit, read int64)
+	// IndexSizes is store.Store.IndexSizes. The same rules apply to it.
+	IndexSizes func(add func(table, index uint32, bytes int64))
 
 	Metrics Metrics
 
@@ -79,6 +81,10 @@ func (n *Node) Statistics(req StatisticsRequest) (out Statistics) {
 		if n.Blocks != nil {
 			out.Usage.BlocksHit, out.Usage.BlocksRead = n.Blocks()
 		}
+	}
+	if req.Stored && n.IndexSizes != nil {
+		out.Stored = stats.Stored{}
+		n.IndexSizes(out.Stored.Add)
 	}
 	if req.Statements {
 		out.Statements = n.statements.all(req.Plans)

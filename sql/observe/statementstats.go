@@ -416,6 +416,8 @@ type StatisticsRequest struct {
 	Statements bool `json:"statements"`
 	// Plans adds the sample plans and the recent work to the statements.
 	Plans bool `json:"plans,omitempty"`
+	// Stored asks for the sizes of the indexes in the node's ranges.
+	Stored bool `json:"stored,omitempty"`
 	// Forget selects statements whose statistics are removed (pg_stat_statements_reset). It may be nil.
 	Forget *StatementKey `json:"forget,omitempty"`
 }
@@ -424,6 +426,7 @@ type StatisticsRequest struct {
 type Statistics struct {
 	Usage      *stats.Usage     `json:"usage,omitempty"`
 	Statements []StatementStats `json:"statements,omitempty"`
+	Stored     stats.Stored     `json:"stored,omitempty"`
 	// Evictions counts how often statements were removed to make room. Since is the time at which the count began.
 	Evictions int64     `json:"evictions,omitempty"`
 	Since     time.Time `json:"since,omitzero"`

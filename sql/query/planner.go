@@ -586,20 +586,11 @@ func (pl *Planner) Shared(text string) *Plan {
 func tableStaleness(coll *catalog.Collection, tables []*catalog.Table) time.Duration {
 	least := time.Duration(math.MaxInt64)
 	for _, t := range tables {
-		least = min(least, ownStaleness(coll, t))
+		var own time.Duration
+		if value, ok := catalog.InheritedOption(coll, t, settings.StalenessOption); ok {
+			own, _ = settings.ParseTimeOption(settings.StalenessOption, value) // checked by CREATE and ALTER
+		}
+		least = min(least, own)
 	}
 	return least
-}
-
-// ownStaleness returns the option max_staleness of a table. A partition without the option has that of its parent.
-func ownStaleness(coll *catalog.Collection, t *catalog.Table) time.Duration {
-	for ; t != nil; t = coll.Table(t.Parent) {
-		for _, o := range t.Options {
-			if o.Name == settings.StalenessOption {
-				d, _ := settings.ParseStaleness(o.Value) // checked by CREATE and ALTER
-				return d
-			}
-		}
-	}
-	return 0
 }

@@ -654,9 +654,9 @@ func PreparedLimit(value string) int {
 // StalenessOption is the name of the table option that corresponds to the setting spanlite.max_staleness.
 const StalenessOption = "max_staleness"
 
-// ParseStaleness parses a value of the table option max_staleness, which has the syntax of the setting.
-func ParseStaleness(value string) (time.Duration, error) {
-	v := Variable{Name: StalenessOption, Kind: Integer, Unit: "ms", Max: 1<<31 - 1}
+// ParseTimeOption parses the value of a table option that is a time. It has the syntax of a setting in milliseconds, such as '90s' or '7d'.
+func ParseTimeOption(name, value string) (time.Duration, error) {
+	v := Variable{Name: name, Kind: Integer, Unit: "ms", Max: 1<<31 - 1}
 	ms, err := v.number(value)
 	return time.Duration(ms) * time.Millisecond, err
 }

@@ -66,7 +66,7 @@ func fromControl(err error) *Error {
 	}
 	if e, ok := errors.AsType[*kv.BeforeGCError](err); ok {
 		return New(InvalidParameterValue, "the requested time %s is before the oldest that is kept, %s", e.TS.Time().Format("2006-01-02 15:04:05.000000Z07:00"), e.Threshold.Time().Format("2006-01-02 15:04:05.000000Z07:00")).
-			WithHint("Old versions are kept for --gc-ttl, and for an open transaction up to spanlite.max_snapshot_age. Full disks and \"spanlite range reclaim\" shorten this time.")
+			WithHint("Old versions are kept for --gc-ttl or for the gc_ttl of their table, and for an open transaction up to spanlite.max_snapshot_age. Full disks and \"spanlite range reclaim\" shorten this time.")
 	}
 	if e, ok := errors.AsType[*kv.DiskFullError](err); ok {
 		return New(DiskFull, "could not write: the disk of node %d is nearly full", uint32(e.Node)).

@@ -6,8 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
-// Sizes are estimates, because tables can share ranges, and the size of a single table is not measured. A table without statistics,
-// which is a nil *Table, has size 0.
+// A table without statistics, which is a nil *Table, has the estimated size 0.
 
 const (
 	// rowOverheadBytes is the estimated size of a row's key and version.
@@ -56,14 +55,4 @@ func (t *Table) IndexBytes(d *catalog.Table, x *catalog.Index) float64 {
 		}
 	}
 	return t.Rows * math.Round(entry)
-}
-
-// AllIndexBytes estimates the size of all indexes of the table, whose descriptor is d.
-func (t *Table) AllIndexBytes(d *catalog.Table) (sum float64) {
-	for x := range d.AllIndexes {
-		if x.OID != 0 {
-			sum += t.IndexBytes(d, x)
-		}
-	}
-	return sum
 }

@@ -43,6 +43,8 @@ type Statistics interface {
 	// the statistics of all tables at once.
 	TableStatistics(ctx context.Context, id catalog.ID) *stats.Table
 	LoadStatistics(ctx context.Context) error
+	// TableSize returns the size of a table with its history.
+	TableSize(ctx context.Context, t *catalog.Table) stats.Size
 	// Usage returns the number of operations on tables, indexes and databases, from all nodes.
 	Usage() *stats.Usage
 	// StatementStatistics calls emit for every statement in the statistics of all nodes. StatementEvictions returns how often

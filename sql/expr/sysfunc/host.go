@@ -30,8 +30,8 @@ type Host interface {
 	HidesRows(*catalog.Table) bool
 	// Event returns the event of the running event trigger, or nil.
 	Event() *catalog.Event
-	// TableStats returns the statistics of a table, or nil if there are none.
-	TableStats(ctx context.Context, table catalog.ID) *stats.Table
+	// TableSize returns the size of a table with its history.
+	TableSize(ctx context.Context, t *catalog.Table) stats.Size
 }
 
 // NamesOf returns the Names of a session.

@@ -8,8 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// The sizes are estimates from the statistics of ANALYZE.
-
 // The parts of a table that relationSize counts.
 const (
 	ofTable = 1 << iota
@@ -19,15 +17,15 @@ const (
 // relationSize implements pg_table_size and similar functions.
 func relationSize(parts int) body {
 	return func(c *call) (types.Datum, error) {
-		sum := float64(0)
+		var sum int64
 		switch d := c.coll.ByID(c.id(0)).(type) {
 		case *catalog.Table:
-			st := c.host.TableStats(c.ec.Ctx, d.ID)
+			size := c.host.TableSize(c.ec.Ctx, d)
 			if parts&ofTable != 0 {
-				sum += st.Bytes()
+				sum += size.Rows()
 			}
 			if parts&ofIndexes != 0 {
-				sum += st.AllIndexBytes(d)
+				sum += size.Indexes()
 			}
 		case nil: // an index has no descriptor
 			t, ok := c.coll.Owner(c.id(0)).(*catalog.Table)
@@ -35,10 +33,10 @@ func relationSize(parts int) body {
 				return null, nil
 			}
 			if x := t.IndexByOID(c.id(0)); x != nil && parts&ofTable != 0 {
-				sum = c.host.TableStats(c.ec.Ctx, t.ID).IndexBytes(t, x)
+				sum = c.host.TableSize(c.ec.Ctx, t).Index(x)
 			}
 		}
-		return types.NewInt(int64(sum)), nil
+		return types.NewInt(sum), nil
 	}
 }
 
@@ -70,14 +68,14 @@ func (c *call) tablespaceSize() (types.Datum, error) {
 // sizeOfTables returns the size of the tables among some objects, with their indexes. It counts only those in database, unless
 // that is 0.
 func (c *call) sizeOfTables(objects iter.Seq[catalog.Descriptor], database catalog.ID) types.Datum {
-	sum := float64(0)
+	var sum int64
 	for d := range objects {
 		if t, ok := d.(*catalog.Table); ok && (database == 0 || t.Database == database) {
-			st := c.host.TableStats(c.ec.Ctx, t.ID)
-			sum += st.Bytes() + st.AllIndexBytes(t)
+			size := c.host.TableSize(c.ec.Ctx, t)
+			sum += size.Rows() + size.Indexes()
 		}
 	}
-	return types.NewInt(int64(sum))
+	return types.NewInt(sum)
 }
 
 // measuredDatabase returns the database that the argument of pg_database_size names. The role must be allowed to connect to the

@@ -20,8 +20,8 @@ type StorageOption struct {
 	Number  bool // else an integer
 	Boolean bool
 	Words   []string
-	// Staleness means that the value is a time, for max_staleness. This parameter does have an effect (sql/session/snapshot.go).
-	Staleness bool
+	// Time means that the value is a time, as for max_staleness and gc_ttl. These parameters do have an effect.
+	Time bool
 	// Toast means that the parameter also exists for TOAST tables, with the prefix "toast.".
 	Toast bool
 	// Placement means that the parameter is part of a placement policy. It does have an effect, and tabledef.CheckPlacement checks it.
@@ -60,8 +60,8 @@ func (k *StorageOption) check(name, value string) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "invalid value for %s option %q: %s", kind, name, value)
 	}
 	switch {
-	case k.Staleness:
-		_, err := settings.ParseStaleness(value)
+	case k.Time:
+		_, err := settings.ParseTimeOption(name, value)
 		return err
 	case k.Boolean:
 		if _, err := types.ParseText(types.Bool, value, types.DefaultSettings()); err != nil {

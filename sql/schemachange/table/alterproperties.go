@@ -40,10 +40,10 @@ func checkSetOptions(a *Alteration, act *ast.AlterAction, _ position) error {
 }
 
 // noStorageOptions returns an error for storage options of a partitioned table, because it stores no rows. It may have a
-// placement policy and max_staleness, which its partitions inherit.
+// placement policy, max_staleness and gc_ttl, which its partitions inherit.
 func noStorageOptions(options []ast.Option) error {
 	for _, o := range options {
-		if !tabledef.IsPlacementOption(o.Name) && !tabledef.TableOptions[o.Name].Staleness {
+		if !tabledef.IsPlacementOption(o.Name) && !tabledef.TableOptions[o.Name].Time {
 			return sqlstate.New(sqlstate.WrongObjectType, "cannot specify storage parameters for a partitioned table").
 				WithHint("Specify storage parameters for its leaf partitions instead.")
 		}

@@ -18,7 +18,8 @@ import (
 // TableOptions are the storage parameters of tables.
 var TableOptions = map[string]index.StorageOption{
 	"fillfactor":                            {Lo: 10, Hi: 100},
-	settings.StalenessOption:                {Staleness: true},
+	settings.StalenessOption:                {Time: true},
+	catalog.GCTTLOption:                     {Time: true},
 	"toast_tuple_target":                    {Lo: 128, Hi: 8160},
 	"parallel_workers":                      {Hi: 1024},
 	"user_catalog_table":                    {Boolean: true},

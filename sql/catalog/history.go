@@ -1,0 +1,24 @@
+package catalog
+
+import "github.com/spanlite/spanlite/kv/keys"
+
+// GCTTLOption is the storage parameter that says how long a table keeps the old versions of its rows.
+const GCTTLOption = "gc_ttl"
+
+// ShortLived reports whether the table keeps next to no history unless it has GCTTLOption. WithOption finds such a table by this option.
+func (t *Table) ShortLived() bool { return t.Materialized() || t.Persistence == 'u' }
+
+// DefinitionsSpan has the rows from which a read of the past builds its catalog.
+var DefinitionsSpan = keys.Span{Start: SystemSpan(sysDescriptors).Start, End: SystemSpan(sysVersions).End}
+
+// InheritedOption returns the value of a storage parameter. A partition without the parameter has that of its parent.
+func InheritedOption(in Searchable, t *Table, name string) (value string, ok bool) {
+	for ; t != nil; t, _ = in.anywhere(t.Parent).(*Table) {
+		for _, o := range t.Options {
+			if o.Name == name {
+				return o.Value, true
+			}
+		}
+	}
+	return "", false
+}
