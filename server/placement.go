@@ -240,11 +240,7 @@ func (g *gateway) placementView() *catalog.Virtual {
 		if err := row(types.Null, "", ps.OfID(catalog.ClusterSettings), ranges, violation); err != nil {
 			return err
 		}
-		for d := range env.Catalog.All {
-			t, ok := d.(*catalog.Table)
-			if !ok || t.Database != env.Catalog.Path.Database || env.Catalog.IsTemporary(t.Schema) {
-				continue
-			}
+		for t := range catalog.TablesInRanges(env.Catalog, env.Catalog.Path.Database) {
 			ranges, violation := r.checkTable(env.Catalog, ps, t)
 			if err := row(types.NewInt(int64(t.ID)), t.Name, ps.Of(t), ranges, violation); err != nil {
 				return err

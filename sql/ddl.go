@@ -75,7 +75,7 @@ func (d *ddl) discardTemporary() error {
 	d.routines.Forget()
 	used := d.portals.tablesInUse(d.routines.Suspended())
 	for t := range catalog.Referring[*catalog.Table](d.state.Catalog(), d.state.Catalog().Path.TempSchema) {
-		if t.Persistence == 't' && d.state.Txn.Deferred.PendingOn(t.ID) {
+		if t.Temporary() && d.state.Txn.Deferred.PendingOn(t.ID) {
 			return errPendingEvents("DROP TABLE", t.Name)
 		}
 	}

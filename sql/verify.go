@@ -56,11 +56,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 		return err
 	}
 	coll := s.state.Catalog()
-	for d := range coll.All {
-		t, ok := d.(*catalog.Table)
-		if !ok || t.Database != s.state.Database || t.Persistence == 't' { // only its session has the rows of a temporary table
-			continue
-		}
+	for t := range catalog.TablesInRanges(coll, s.state.Database) {
 		for _, problem := range maintain.Verify(s.state.Ctx, srv.cfg.Schema.Node, s.ddl.session(), t) {
 			if err := s.state.Ctx.Cause(); err != nil {
 				return err

@@ -91,6 +91,11 @@ func (t *Txn) writeTemporary(ctx context.Context, w Write) error {
 	if err := t.admit(int64(len(w.Key)+len(w.Value)), true); err != nil { // as in PostgreSQL, also if it is read-only
 		return err
 	}
+	if !w.Delete {
+		if err := t.opts.Temporary.Admit(w.Key, len(w.Key)+len(w.Value)); err != nil {
+			return err
+		}
+	}
 	if w.Claimant != nil {
 		old, _, err := t.reading(Snapshot{}).temporaryTree().Get(w.Key)
 		if old != nil {

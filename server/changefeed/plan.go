@@ -117,7 +117,7 @@ const (
 func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog.ID, st *ast.CreateChangefeed, tables []*catalog.Table, timeOf func(ast.Expr) (hlc.Timestamp, error)) (job.Spec, error) {
 	t := &task{Database: coll.Path.Database, Sink: st.Sink, Start: f.DB.Now()}
 	for _, table := range tables {
-		if table.Persistence == 't' {
+		if !table.InRanges() {
 			return job.Spec{}, sqlstate.New(sqlstate.WrongObjectType, "a change feed cannot watch the temporary table %q", table.Name)
 		}
 		name := quote.Ident(coll.ByID(table.Schema).Head().Name) + "." + quote.Ident(table.Name)

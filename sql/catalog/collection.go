@@ -214,7 +214,7 @@ func (c *Collection) Use(ctx context.Context, tables ...*Table) (bool, error) {
 // is impossible, the error is a *kv.RetryError.
 func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table) (bool, error) {
 	if c.historical != nil {
-		if slices.ContainsFunc(tables, func(t *Table) bool { return t.Persistence == 't' }) {
+		if slices.ContainsFunc(tables, func(t *Table) bool { return !t.InRanges() }) {
 			return false, sqlstate.New(sqlstate.FeatureNotSupported, "temporary tables have no history")
 		}
 		return true, nil
@@ -245,7 +245,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			}
 			began = true
 		}
-		if mode > UseDefinition && c.txn != nil && read.ReadableFrom() != 0 && t.Persistence != 't' {
+		if mode > UseDefinition && c.txn != nil && read.ReadableFrom() != 0 {
 			if err := c.catchUp(ctx, read.ReadableFrom()); err != nil {
 				return false, err
 			}
@@ -287,7 +287,7 @@ func (c *Collection) UseForCheck(ctx context.Context, t *Table) (*Table, error) 
 				continue
 			}
 		}
-		if t.ValidFrom != 0 && t.Persistence != 't' && c.Locks.meta().Isolation == kv.Serializable {
+		if t.ValidFrom != 0 && c.Locks.meta().Isolation == kv.Serializable {
 			return t, c.catchUp(ctx, t.ReadableFrom())
 		}
 		break

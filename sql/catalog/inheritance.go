@@ -27,7 +27,7 @@ func (t *Table) ChildrenOf() []ID {
 
 // OtherTemp reports whether a table is a temporary table of another session.
 func (c *Collection) OtherTemp(t *Table) bool {
-	return t.Persistence == 't' && t.Schema != c.Path.TempSchema
+	return t.Temporary() && t.Schema != c.Path.TempSchema
 }
 
 // appendParents appends the IDs of the table's parents. t may be nil.

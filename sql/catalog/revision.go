@@ -114,7 +114,7 @@ func (e *SnapshotEdit) revise(was, is Descriptor) {
 func (s *Snapshot) isTemporary(d Descriptor) bool {
 	switch d := d.(type) {
 	case *Table:
-		return d.Persistence == 't'
+		return d.Temporary()
 	case *Schema:
 		return d.Temporary()
 	}

@@ -108,17 +108,6 @@ func (s *Snapshot) withPrivate(yield func(Descriptor) bool) {
 	s.byID.Ascend(func(it idItem) bool { return yield(it.desc) })
 }
 
-// TableAfter returns the table with the lowest ID above id that has rows of its own in the cluster, or nil if there is none.
-func (s *Snapshot) TableAfter(id ID) (next *Table) {
-	s.byID.AscendGreaterOrEqual(idItem{id: id + 1}, func(it idItem) bool {
-		if t, ok := it.desc.(*Table); ok && !t.Partitioned() && t.Persistence != 't' {
-			next = t
-		}
-		return next == nil
-	})
-	return next
-}
-
 // Date tells s a time at which all its descriptors had committed. It must be called before other goroutines use s.
 //
 // Table.ValidFrom is chosen before the commit, but the writes of the transaction itself appear only with the commit. So users of a
@@ -227,7 +216,7 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 		if old, ok := old.(*Table); ok && hasSameKeys(old, t) {
 			t.rt.replacedBy = old.rt.replacedBy
 			t.noteIndexesOf(old)
-		} else if t.Persistence != 't' {
+		} else {
 			e.s.replaced = append(e.s.replaced, t)
 		}
 	}

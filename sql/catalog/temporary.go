@@ -26,6 +26,9 @@ import (
 // A private descriptor may refer to its schema, its database, root and the role that has logged in. Otherwise none could be private.
 // DROP DATABASE ends the session first. DROP ROLE from another session succeeds, as it does for a session without temporary objects.
 
+// Temporary reports whether PostgreSQL's rules for temporary tables apply to the table. InRanges says where its rows are.
+func (t *Table) Temporary() bool { return t.Persistence == 't' }
+
 // TempSession is the session that owns SearchPath.TempSchema.
 type TempSession struct {
 	// Login is the role that has logged in.

@@ -141,9 +141,11 @@ func (t *Table) setPrevious(old *Table) {
 	t.rt.previous.Store(old)
 }
 
-// ReadableFrom returns the earliest snapshot that has the complete data of the version.
+// ReadableFrom returns the earliest snapshot that has the complete data of the version. It is zero if each snapshot has them.
 func (t *Table) ReadableFrom() hlc.Timestamp {
 	switch {
+	case !t.InRanges():
+		return 0
 	case t.rt == nil:
 		return t.ValidFrom
 	case t.copied != nil:

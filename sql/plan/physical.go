@@ -81,7 +81,7 @@ func (p *Physical) Writes() bool {
 func (p *Physical) WritesOnlyTemporary() (temporary bool) {
 	for i, t := range p.Tables {
 		if p.Uses[i] > catalog.UseRead {
-			if t.Persistence != 't' {
+			if !t.Temporary() {
 				return false
 			}
 			temporary = true

@@ -33,7 +33,7 @@ type BulkTxn struct {
 // loader.
 func (ex *Executor) BulkFor(t *catalog.Table, ddl *change.Session) *BulkTxn {
 	if !ex.state.FastPaths() || ex.state.Txn.Isolation == kv.RepeatableRead || len(ex.state.Txn.Savepoints) > 0 || ex.state.Txn.KV.HasMarks() ||
-		t.Persistence == 't' || !t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
+		!t.Primary.Hidden || t.Partitioned() || len(t.Indexes) > 0 || len(t.ForeignKeys) > 0 || len(t.Triggers) > 0 {
 		return nil
 	}
 	if old, ok := ex.state.Txn.Catalog.Original(t.ID).(*catalog.Table); ok && old != nil && old.Primary.ID == t.Primary.ID {

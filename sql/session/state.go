@@ -162,12 +162,12 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
 	s.SetTurnOwner(func() (uint32, bool) { return args.PID, s.Txn.HasLocks() })
-	s.Temp.open(node, s.LoginUserID, s.LoseTemporary)
+	s.Temp.open(node, s.LoginUserID, s.admitTemporary, s.LoseTemporary)
 	s.Ctx.store = s.Temp.store
 	s.Memory.open(node.Memory, s.LoginUserID)
 	s.Ctx.memory = s.Memory.Pool
 	s.Vars.Grow, s.reserveWrites = s.Memory.Retained.Grow, s.HoldInTxn
-	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Temporary: s.growTemporary, Memory: s.Memory.Pool}
+	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Memory: s.Memory.Pool}
 	return s, nil
 }
 

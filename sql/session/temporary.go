@@ -29,9 +29,9 @@ type Temporary struct {
 	written int64
 }
 
-func (t *Temporary) open(node *Node, login catalog.ID, lost func(error)) {
+func (t *Temporary) open(node *Node, login catalog.ID, admit func(keys.Key, int) error, lost func(error)) {
 	t.Space = node.Temp.SessionShare()
-	t.store = temporary.New(temporary.Config{Object: catalog.ObjectOfKey, Budget: &node.TempMemory, NewFile: func() (temporary.File, error) {
+	t.store = temporary.New(temporary.Config{Object: catalog.ObjectOfKey, Admit: admit, Budget: &node.TempMemory, NewFile: func() (temporary.File, error) {
 		return node.Temp.SessionShare().NewFile()
 	}})
 	t.session = catalog.TempSession{Login: login, IDs: node.TempIDs, Lost: lost, Changing: func(id catalog.ID) {
@@ -133,8 +133,13 @@ func besideIndexes(t *catalog.Table) (gaps []keys.Span) {
 	return gaps
 }
 
-// growTemporary implements types.Meter.Temporary. Deleted rows count until the end of their transaction.
-func (s *State) growTemporary(n int64) error {
+// admitTemporary implements temporary.Config.Admit. Deleted rows count until the end of their transaction. Descriptors and statistics
+// are always admitted, so that a session at its limit can still drop a table.
+func (s *State) admitTemporary(key keys.Key, size int) error {
+	if catalog.IsSystemKey(key) {
+		return nil
+	}
+	n := int64(size)
 	if limit := s.Vars.Limits.TempBytes; limit >= 0 && s.Temp.store.Committed().Bytes()+s.Temp.written+n > limit {
 		return sqlstate.New(sqlstate.ConfigurationLimitExceeded, "temporary table size exceeds temp_file_limit (%dkB)", limit>>10)
 	}

@@ -11,8 +11,6 @@ import (
 // call Room before they make a value that may be much larger than their input. A nil Meter has the limits of the zero Meter. A Meter
 // belongs to one goroutine.
 type Meter struct {
-	// Temporary accounts for n bytes that are written to temporary tables. It is nil without a session, which has no such tables.
-	Temporary func(n int64) error
 	// Interrupted returns an error if the work must stop. If the function is nil, the work is never interrupted.
 	Interrupted func() error
 	// Memory accounts for large values. If it is nil, only the size of each value and package heaplimit limit the memory.
@@ -52,14 +50,6 @@ func (m *Meter) Step(n int) error {
 		return nil
 	}
 	return m.Interrupted()
-}
-
-// WriteTemporary returns an error if the session may not write n more bytes to its temporary tables.
-func (m *Meter) WriteTemporary(n int) error {
-	if m == nil || m.Temporary == nil {
-		return nil
-	}
-	return m.Temporary(int64(n))
 }
 
 // unaccountedBytesMax is the size of the largest value for a Meter without Memory. It is PostgreSQL's limit for all values.

@@ -242,7 +242,7 @@ func (u *Runner) analyze(t *catalog.Table) error {
 		return err
 	}
 	u.Stats.Put(collected, mark)
-	if t.Persistence != 't' {
+	if t.InRanges() {
 		u.Analyst.Announce()
 	}
 	return nil

@@ -37,10 +37,12 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// Config configures a Store. All fields are required.
+// Config configures a Store. All fields except Admit are required.
 type Config struct {
 	// Object returns the object to which a key belongs, or 0.
 	Object func(key keys.Key) uint32
+	// Admit returns an error if a transaction may not write a key and its value, which have size bytes together.
+	Admit func(key keys.Key, size int) error
 	// NewFile creates the file for the leaves that do not fit in memory.
 	NewFile func() (File, error)
 	Budget  *Budget
@@ -99,6 +101,14 @@ func (s *Store) has(key keys.Key) bool {
 	defer s.mu.Unlock()
 	_, ok := s.mu.objects[object]
 	return ok
+}
+
+// Admit calls Config.Admit. A transaction calls it before each write that is not a deletion.
+func (s *Store) Admit(key keys.Key, size int) error {
+	if s.pages.cfg.Admit == nil {
+		return nil
+	}
+	return s.pages.cfg.Admit(key, size)
 }
 
 // Committed returns the committed tree. The caller may change it only between transactions.

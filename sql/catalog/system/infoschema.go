@@ -47,7 +47,7 @@ func isTables(r *reader) {
 		kind := "BASE TABLE"
 		if rel.RelKind() == 'v' {
 			kind = "VIEW"
-		} else if t, ok := rel.(*catalog.Table); ok && t.Persistence == 't' {
+		} else if t, ok := rel.(*catalog.Table); ok && t.Temporary() {
 			kind = "LOCAL TEMPORARY"
 		}
 		row.tableType = text(kind)

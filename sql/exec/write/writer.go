@@ -53,11 +53,6 @@ type writer struct {
 
 // send passes the write of one key to the transaction.
 func (w *writer) send(write txn.Write) error {
-	if w.t.Persistence == 't' && !write.Delete {
-		if err := w.r.Eval.Meter.WriteTemporary(len(write.Key) + len(write.Value)); err != nil {
-			return err
-		}
-	}
 	w.r.writeCounts.own++
 	write.Bulk = write.Bulk || w.bulk
 	if w.r.prefetch.active() {

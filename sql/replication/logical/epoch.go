@@ -51,8 +51,8 @@ func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error
 func (s *Stream) newEpoch(since hlc.Timestamp, snapshot *catalog.Snapshot) *epoch {
 	e := &epoch{since: since, snapshot: snapshot, coll: catalog.NewDetached(s.cfg.Catalog, snapshot, s.cfg.Database)}
 	e.journaled = s.cfg.Journaled == nil || s.cfg.Journaled(e.coll)
-	for t := range catalog.Referring[*catalog.Table](snapshot, s.cfg.Database) {
-		if t.Database == s.cfg.Database && !isTemporary(t) && !t.Partitioned() && s.cfg.Tables(e.coll, t) {
+	for t := range catalog.TablesInRanges(snapshot, s.cfg.Database) {
+		if !t.Partitioned() && s.cfg.Tables(e.coll, t) {
 			e.tables = append(e.tables, t)
 		}
 	}
@@ -101,13 +101,11 @@ func applyDescriptors(s *catalog.Snapshot, rows []change) (*catalog.Snapshot, er
 
 // concerns reports whether a change of d can affect the stream. d may be nil.
 func (s *Stream) concerns(d catalog.Descriptor) bool {
-	if t, ok := d.(*catalog.Table); d == nil || ok && isTemporary(t) {
+	if t, ok := d.(*catalog.Table); d == nil || ok && !t.InRanges() {
 		return false
 	}
 	return d.Head().Database == s.cfg.Database || d.Head().Database == 0
 }
-
-func isTemporary(t *catalog.Table) bool { return t.Persistence == 't' }
 
 func compareID(t *catalog.Table, id catalog.ID) int { return int(int64(t.ID) - int64(id)) }
 

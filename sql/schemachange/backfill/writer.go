@@ -27,11 +27,8 @@ const (
 // Writer writes the data of new indexes, which can be the primary index of a new table. Nobody else can access these indexes
 // yet. One goroutine at a time may use it.
 type Writer struct {
-	// temporary means that the table is temporary. Its pairs are sorted and then written in the transaction. They count
-	// against temp_file_limit.
-	temporary bool
-
-	h       BuildHost
+	h BuildHost
+	// db is nil if the sorted pairs are written in the transaction.
 	db      *Direct
 	buffers map[keySpace]*sortBuffer
 	pacer   pacer
@@ -51,9 +48,9 @@ type keySpace struct {
 
 // NewWriter returns a Writer for indexes of t. The caller must close it.
 func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*catalog.Index) *Writer {
-	w := &Writer{h: h, db: h.Direct(), buffers: map[keySpace]*sortBuffer{}, room: writeBytes, temporary: t.Persistence == 't'}
-	if w.temporary {
-		w.db = nil
+	w := &Writer{h: h, buffers: map[keySpace]*sortBuffer{}, room: writeBytes}
+	if t.InRanges() {
+		w.db = h.Direct()
 	}
 	for _, ix := range indexes {
 		w.spans = append(w.spans, t.IndexSpan(ix))
@@ -68,14 +65,6 @@ func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*c
 
 // Put writes an entry of ix. It copies key and value.
 func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) error {
-	if w.temporary {
-		if err := w.h.EvalContext().Meter.WriteTemporary(len(key) + len(value)); err != nil {
-			return err
-		}
-	}
-	if w.db == nil && !w.temporary {
-		return w.h.Txn().Put(ctx, bytes.Clone(key), bytes.Clone(value))
-	}
 	space := keySpace{ix, rowenc.IsExternalKey(key)}
 	b := w.buffers[space]
 	if b == nil {
@@ -166,7 +155,7 @@ func (w *Writer) guard(ctx context.Context) error {
 
 // send starts to write pairs that are in key order.
 func (w *Writer) send(ctx context.Context, portion []byte) error {
-	if w.temporary {
+	if w.db == nil {
 		for key, value := range (&kv.Rows{Buf: bytes.Clone(portion)}).Pairs {
 			if err := w.h.Txn().Put(ctx, key, value); err != nil {
 				return err
@@ -217,7 +206,7 @@ func (w *Writer) Finish(ctx context.Context) (validFrom hlc.Timestamp, err error
 		}
 		b.dropSpilled()
 	}
-	if err = cmp.Or(err, w.group.Wait()); err != nil || len(w.buffers) == 0 || w.temporary {
+	if err = cmp.Or(err, w.group.Wait()); err != nil || len(w.buffers) == 0 || w.db == nil {
 		return 0, err
 	}
 	validFrom = w.db.Now()

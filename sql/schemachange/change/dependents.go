@@ -28,8 +28,8 @@ func (d *Dropper) FindDependents() error {
 			return nil, err
 		}
 		for _, p := range d.Parts {
-			t, ok := p.Obj.(*catalog.Table)
-			if !ok || p.Kind != WholeObject || t.Persistence == 't' || d.Txn.Catalog.Table(t.ID) == nil {
+			t := catalog.TableInRanges(p.Obj)
+			if t == nil || p.Kind != WholeObject || d.Txn.Catalog.Table(t.ID) == nil {
 				continue
 			}
 			tables = append(tables, t)

@@ -98,8 +98,8 @@ func garbage(coll *catalog.Collection) []keys.Span {
 			}
 			return true
 		}
-		old, ok := was.(*catalog.Table)
-		if !ok || old.Persistence == 't' { // the session deletes its own rows
+		old := catalog.TableInRanges(was) // a session deletes the rows in its own store
+		if old == nil {
 			return true
 		}
 		now, ok := is.(*catalog.Table)

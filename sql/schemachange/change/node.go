@@ -383,13 +383,7 @@ func (e *Node) newVectorStore() *vectorindex.Store {
 		DB: e.Config.DB, Clock: e.Config.Clock, Run: e.RunUsing, Logger: e.Log,
 		Bytes: e.Config.VectorBytes, Memory: func() vectorindex.Account { return e.Config.Memory() },
 		Suspended: func() bool { return e.Config.Source.Site().ReadOnly },
-		Table: func(id catalog.ID) *catalog.Table {
-			t, _ := e.Config.Source.Snapshot().ByID(id).(*catalog.Table)
-			if t != nil && t.Persistence == 't' {
-				return nil // background work cannot read its rows
-			}
-			return t
-		},
+		Table:     func(id catalog.ID) *catalog.Table { return catalog.TableInRanges(e.Config.Source.Snapshot().ByID(id)) },
 	})
 }
 
@@ -399,7 +393,7 @@ func (e *Node) Vectors() *vectorindex.Store { return e.vectors }
 // CompactVectors moves the recent changes of a table into the graphs of its vector indexes, and merges these graphs.
 func (e *Node) CompactVectors(ctx context.Context, t *catalog.Table) error {
 	for ix := range t.AllIndexes {
-		if ix.Vector() && ix.State.Readable() && t.Persistence != 't' {
+		if ix.Vector() && ix.State.Readable() && t.InRanges() {
 			if err := e.vectors.Compact(ctx, vectorindex.Of(t, ix)); err != nil {
 				return err
 			}

@@ -229,7 +229,7 @@ func (x *Txn) AwaitUsers(id catalog.ID) error {
 // The host reads the committed rows at one timestamp, without the writes of this transaction. If the transaction may have written
 // one of the tables, RowsToValidate excludes the other writers of t instead.
 func (x *Txn) RowsToValidate(t *catalog.Table, ref catalog.ID) (backfill.Host, error) {
-	if t.Persistence == 't' {
+	if !t.InRanges() {
 		return x.Rows(), nil // nobody else writes
 	}
 	e, locks := x.Node, &x.Catalog.Locks

@@ -196,7 +196,7 @@ func (x *Txn) DropWithDependents(targets ...catalog.Descriptor) error {
 func checkEmptiedAtCommit(coll *catalog.Collection) error {
 	var references [][2]catalog.ID // from, to
 	for _, is := range coll.EachChange {
-		for t, _ := is.(*catalog.Table); t != nil && t.Persistence == 't'; t = coll.Table(t.Parent) {
+		for t, _ := is.(*catalog.Table); t != nil && t.Temporary(); t = coll.Table(t.Parent) {
 			for _, fk := range t.ForeignKeys {
 				references = append(references, [2]catalog.ID{t.ID, fk.RefTable})
 			}

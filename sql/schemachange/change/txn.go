@@ -130,7 +130,7 @@ const (
 // TryUnderSchemaLock runs a statement under a schema lock if the table is small. It returns done = false if the table is too large or stays
 // in use. The caller then makes the change online.
 func (x *Txn) TryUnderSchemaLock(t *catalog.Table, fn func(x *Txn) error) (done bool, err error) {
-	if t.Persistence == 't' {
+	if !t.InRanges() {
 		return true, fn(x)
 	}
 	if small, err := x.IsSmall(t); !small || err != nil {
@@ -152,7 +152,7 @@ func TableInUse(err error) bool {
 
 // IsSmall reports whether a table has at most smallRows rows. A temporary table always counts as small, because it has no other users.
 func (x *Txn) IsSmall(t *catalog.Table) (bool, error) {
-	if t.Persistence == 't' {
+	if !t.InRanges() {
 		return true, nil
 	}
 	b := kv.Batch{Header: kv.Header{ReadTS: x.Node.Config.DB.Now()}}

@@ -69,7 +69,7 @@ func (c *tableCopy) tableFor(t *catalog.Table) *catalog.Table {
 		return c.x.Catalog.Table(c.ids[t.ID])
 	}
 	now, _ := c.counterpart(t).(*catalog.Table)
-	if now != nil && (now.Materialized() || now.Persistence == 't') {
+	if now != nil && (now.Materialized() || now.Temporary()) {
 		return nil
 	}
 	return now

@@ -111,9 +111,9 @@ func (c *tableCopy) addTable(t *catalog.Table) {
 		}
 	}
 	for _, id := range t.ChildrenOf() {
-		child, ok := c.catalog.ByID(id).(*catalog.Table)
+		child := catalog.TableInRanges(c.catalog.ByID(id))
 		switch {
-		case !ok || c.chosen[id] || child.Persistence == 't':
+		case child == nil || c.chosen[id]:
 		case c.past && presentTable(c.x, child) != nil:
 			c.x.Notice(sqlstate.SuccessfulCompletion, "table %q is already back, and is no longer a part of %q", child.Name, t.Name)
 		case t.Partitioned():

@@ -246,9 +246,8 @@ func (m *foreignCopy) restoreTable(task *RestoreTask, db *catalog.Database, from
 			WithHint("Restore the table into a database with the same locale.")
 	}
 	for _, schema := range task.Schemas {
-		for d := range m.catalog.All {
-			t, ok := d.(*catalog.Table)
-			if !ok || t.Name != task.Table || t.Database != db.ID || t.Persistence == 't' || m.nameOf(t.Schema) != schema {
+		for t := range catalog.TablesInRanges(m.catalog, db.ID) {
+			if t.Name != task.Table || m.nameOf(t.Schema) != schema {
 				continue
 			}
 			if err := change.RequireKind(t, ast.ObjectTable); err != nil {
@@ -260,8 +259,8 @@ func (m *foreignCopy) restoreTable(task *RestoreTask, db *catalog.Database, from
 	missing := sqlstate.New(sqlstate.UndefinedTable, "table %q of database %q is not in the backup", task.Table, task.Database).
 		WithDetail("The schemas searched were: %s.", strings.Join(task.Schemas, ", "))
 	return withMoment(m.x.Ctx, missing, from, func(d catalog.Descriptor) bool {
-		t, ok := d.(*catalog.Table)
-		return ok && t.Name == task.Table && t.Database == db.ID && t.Persistence != 't' &&
+		t := catalog.TableInRanges(d)
+		return t != nil && t.Name == task.Table && t.Database == db.ID &&
 			(m.catalog.ByID(t.Schema) == nil || slices.Contains(task.Schemas, m.nameOf(t.Schema))) // the schema may be dropped too
 	})
 }

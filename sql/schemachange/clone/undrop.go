@@ -76,7 +76,7 @@ func DroppedTables(ctx context.Context, e *change.Node, coll *catalog.Collection
 		case *catalog.Schema:
 			schemas[d.ID] = d.Name
 		case *catalog.Table:
-			if d.Persistence != 't' && !d.Materialized() && ts > last[d.Lineage()].Dropped {
+			if d.InRanges() && !d.Materialized() && ts > last[d.Lineage()].Dropped {
 				h := catalog.Header{ID: d.ID, Name: d.Name, Database: d.Database, Schema: d.Schema, Owner: d.Owner}
 				last[d.Lineage()] = DroppedTable{Header: h, Dropped: ts, Expires: ts.Add(e.Config.GCTTL)}
 			}

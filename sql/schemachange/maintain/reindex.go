@@ -82,7 +82,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 		}
 		if len(t.Indexes) == 0 && t.HasRowID() {
 			what := "to reindex"
-			if how.concurrently && t.Persistence != 't' {
+			if how.concurrently && !t.Temporary() {
 				what = "that can be reindexed concurrently"
 			}
 			x.Notice(sqlstate.SuccessfulCompletion, "table %q has no indexes %s", t.Name, what)
@@ -210,7 +210,7 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 	for _, id := range tables {
 		all := func(*catalog.Index) bool { return true }
 		var err error
-		if t := x.Catalog.Table(id); how.concurrently || t != nil && t.Persistence == 't' { // a session has one writer of temporary tables
+		if t := x.Catalog.Table(id); how.concurrently || t != nil && !t.InRanges() { // the store of a session has one writer
 			err = rebuild(x, id, how, all)
 		} else {
 			err = x.InSeparateTxn(change.Mode{}, func(y *change.Txn) error {
@@ -228,7 +228,7 @@ func reindexMany(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 // rebuild rebuilds those indexes of a table for which include returns true.
 func rebuild(x *change.Txn, id catalog.ID, how reindexing, include func(*catalog.Index) bool) error {
 	run := rebuildLocked
-	if t := x.Catalog.Table(id); how.concurrently && (t == nil || t.Persistence != 't') {
+	if t := x.Catalog.Table(id); how.concurrently && (t == nil || !t.Temporary()) {
 		run = rebuildOnline
 	} else {
 		how.concurrently = false

@@ -165,7 +165,7 @@ func notPublishable(d catalog.Descriptor) string {
 		switch {
 		case d.Publishable():
 			return ""
-		case d.Persistence == 't':
+		case d.Temporary():
 			kind = "temporary table"
 		case !d.Materialized():
 			kind = "unlogged table"

@@ -47,7 +47,7 @@ func CreateIndex(x *change.Txn, stmt *ast.CreateIndex) error {
 	if !done && err == nil {
 		err = createIndexOnline(x, stmt)
 	}
-	if err != nil && stmt.Concurrently && t.Persistence != 't' {
+	if err != nil && stmt.Concurrently && !t.Temporary() {
 		leaveInvalid(x, stmt, err)
 	}
 	return err

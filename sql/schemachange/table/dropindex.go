@@ -56,7 +56,7 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 		if err := dropKeyUsers(x, t, new(*ix), what, what, stmt.Cascade); err != nil {
 			return err
 		}
-		if stmt.Concurrently && t.Partitioned() && t.Persistence != 't' {
+		if stmt.Concurrently && t.Partitioned() && !t.Temporary() {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot drop partitioned index %q concurrently", ix.Name)
 		}
 		RemovePart(t, change.IndexPart, oid)

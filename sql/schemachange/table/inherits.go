@@ -28,7 +28,7 @@ func inheritanceParent(x *change.Txn, name ast.ObjectName, temporary bool) (*cat
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from partitioned table %q", t.Name)
 	case t.Parent != 0:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from partition %q", t.Name)
-	case t.Persistence == 't' && !temporary:
+	case t.Temporary() && !temporary:
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "cannot inherit from temporary relation %q", t.Name)
 	}
 	if err := x.RequireOwner(t); err != nil {
@@ -50,7 +50,7 @@ func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (confli
 	m := conflicts{}
 	var parents []*catalog.Table
 	for _, n := range names {
-		p, err := inheritanceParent(x, n, t.Persistence == 't')
+		p, err := inheritanceParent(x, n, t.Temporary())
 		if err != nil {
 			return nil, err
 		}
@@ -222,7 +222,7 @@ func (a *Alteration) addParent(act *ast.AlterAction) error {
 	if err := a.changesParents(); err != nil {
 		return err
 	}
-	p, err := inheritanceParent(x, act.Ref, t.Persistence == 't')
+	p, err := inheritanceParent(x, act.Ref, t.Temporary())
 	if err != nil {
 		return err
 	}

@@ -36,7 +36,7 @@ func partitionParent(x *change.Txn, name ast.ObjectName, temporary bool) (*catal
 
 // samePersistence returns an error if only one of the parent and the partition is temporary.
 func samePersistence(verb string, parent *catalog.Table, temporary bool) error {
-	if parentTemp := parent.Persistence == 't'; parentTemp != temporary {
+	if parentTemp := parent.Temporary(); parentTemp != temporary {
 		if temporary {
 			return sqlstate.New(sqlstate.WrongObjectType, "cannot %s a temporary relation as partition of permanent relation %q", verb, parent.Name)
 		}
@@ -391,7 +391,7 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot attach table %q as a partition because it is referenced by foreign key %q", old.Name, fk.Name)
 		}
 	}
-	if err := samePersistence("attach", parent, old.Persistence == 't'); err != nil {
+	if err := samePersistence("attach", parent, old.Temporary()); err != nil {
 		return err
 	}
 	a, err := alteration(x, old.ID)

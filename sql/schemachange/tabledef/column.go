@@ -202,7 +202,7 @@ func sequenceName(x *change.Txn, t *catalog.Table, col *catalog.Column, schema *
 	rest := slices.Concat(opts[:i], opts[i+1:])
 	if len(parts) > 1 {
 		persistence := ast.Permanent
-		if t.Persistence == 't' {
+		if t.Temporary() {
 			persistence = ast.Temporary
 		}
 		name.Schema = change.OptionText(parts[0])

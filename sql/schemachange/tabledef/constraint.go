@@ -224,9 +224,9 @@ func AddForeignKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) (*ca
 			}
 		}
 	}
-	if (t.Persistence == 't') != (ref.Persistence == 't') {
+	if t.Temporary() != ref.Temporary() {
 		what := "permanent"
-		if t.Persistence == 't' {
+		if t.Temporary() {
 			what = "temporary"
 		}
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "constraints on %s tables may reference only %s tables", what, what)

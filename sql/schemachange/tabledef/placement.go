@@ -130,7 +130,7 @@ func CheckPlacement(x *change.Txn, was, d catalog.Descriptor) error {
 		return sqlstate.Unsupported("a placement policy")
 	}
 	// All roles may create temporary tables, and no operator can alter them. So they must not split ranges or block a decommission.
-	if t, ok := d.(*catalog.Table); ok && t.Persistence == 't' && len(options) > 0 {
+	if t, ok := d.(*catalog.Table); ok && !t.InRanges() && len(options) > 0 {
 		return sqlstate.Unsupported("a placement policy for a temporary table")
 	}
 	ps := placements(x, d)

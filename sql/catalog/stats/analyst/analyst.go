@@ -150,7 +150,7 @@ func (a *Analyst) serve(ctx context.Context, due []catalog.ID) error {
 		return rests
 	})
 	// As in PostgreSQL, only its session can analyze a temporary table.
-	tables := slices.DeleteFunc(a.tables(due), func(t *catalog.Table) bool { return t.Persistence == 't' })
+	tables := slices.DeleteFunc(a.tables(due), func(t *catalog.Table) bool { return t.Temporary() })
 	if err := a.load(ctx, tables); err != nil {
 		return err
 	}
