@@ -29,6 +29,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	o.Until = e.p.guarantee(e.b.Txn.ID, e.req.Lease.Until)
 	skip := e.b.Wait == kv.WaitSkipLocked
 	e.readOptions(&s.ReadOptions, hlc.Max)
+	e.releaseDeleted(o, &s.ReadOptions)
 	s.SkipConflicts = skip
 	maxRows := s.MaxRows
 	start, end := o.Key, o.EndKey
@@ -76,6 +77,7 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 					pos = next
 					continue
 				}
+				e.st.awaited = keys.Clone(key)
 				return err
 			}
 			o.Rows.Append(key, value, ts)
@@ -122,6 +124,20 @@ func (e *evaluation) lockingScan(o *kv.Op, s *mvcc.ScanOptions) error {
 	}
 	o.TS = newest
 	return e.noteLockingScan(o)
+}
+
+// releaseDeleted releases the lock for which the scan has waited if its last holder has deleted the row. The scan will not return the key,
+// so the lock would only make an INSERT wait.
+func (e *evaluation) releaseDeleted(o *kv.Op, newest *mvcc.ReadOptions) {
+	key := e.st.awaited
+	if key == nil || !o.Span().Contains(key) {
+		return
+	}
+	// The scan itself reports an error, such as an undecided intent, and starts again.
+	if res, err := e.c.Get(key, newest); err == nil && !res.Found {
+		e.p.locks.ReleaseSince(e.b.Txn, keys.Span{Start: key}, o.Seq)
+		e.st.awaited = nil
+	}
 }
 
 // lockRow locks a row that the scan o has read at ts. bare is locktable.Read.Bare. It returns replica.ErrConflict if the request must wait.

@@ -42,9 +42,11 @@ type request struct {
 	// pushTS is the timestamp above which an intent no longer matters to a plain read or a refresh.
 	pushTS hlc.Timestamp
 
-	// self identifies a non-transactional request in queues.
-	self    kv.TxnMeta
-	hasSelf bool
+	// awaited is the key for whose lock a locking scan has last waited, or nil.
+	awaited keys.Key
+
+	// self identifies a non-transactional request in queues. Its ID is zero until it is needed.
+	self kv.TxnMeta
 
 	// widened is true if the request holds the latches of Request.ReadSpans.
 	widened bool
@@ -123,7 +125,7 @@ func (st *request) begin(b *kv.Batch) {
 func (st *request) reset() {
 	st.waiting, st.intent, st.refused, st.search, st.pushTS = false, nil, nil, nil, 0
 	st.suspects, st.tookSuspects = nil, false
-	st.hasSelf, st.widened, st.started, st.watched = false, false, false, 0
+	st.self.ID, st.widened, st.started, st.watched, st.awaited = kv.TxnID{}, false, false, 0, nil
 	st.ended, st.forgotten, st.asked = false, false, nil
 	clear(st.resolved)
 	st.resolved, st.removed = st.resolved[:0], st.removed[:0]
@@ -153,8 +155,7 @@ func (st *request) identity(req *replica.Request) *kv.TxnMeta {
 	if t := req.Batch.Txn; t != nil {
 		return t
 	}
-	if !st.hasSelf {
-		st.hasSelf = true
+	if st.self.ID == (kv.TxnID{}) {
 		st.self = kv.TxnMeta{StartTS: req.Now, ReadTS: req.ReadTS, WriteTS: req.ReadTS}
 		binary.BigEndian.PutUint64(st.self.ID[8:], rand.Uint64())
 		binary.BigEndian.PutUint64(st.self.ID[:8], ^uint64(0))
@@ -359,7 +360,7 @@ func (p *Participant) Finish(req *replica.Request, err error) {
 	if !ok {
 		return
 	}
-	if st.hasSelf {
+	if st.self.ID != (kv.TxnID{}) {
 		p.locks.ReleaseTxn(st.self.ID)
 	}
 	if err != nil {
