@@ -116,10 +116,10 @@ func (s *Session) runAnywhere(p *portal, text string, sink exec.Sink) (int64, er
 		case out.Done:
 			return out.Count, s.sendReceived(sink, out.Batches)
 		case out.Rest != nil:
-			return s.executor.Run(&query.Plan{Plan: out.Rest}, p.params, text, sink)
+			return s.executor.Run(&query.Plan{Plan: out.Rest}, p.params, text, sink, query.RunOptions{})
 		}
 	}
-	return s.executor.Run(p.compiled, p.params, text, sink)
+	return s.executor.Run(p.compiled, p.params, text, sink, query.RunOptions{})
 }
 
 // sendReceived sends the rows of a statement that another node has finished.

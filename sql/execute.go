@@ -348,19 +348,18 @@ func (s *Session) executeStatement(p *portal, st *ast.Execute) (session.Tag, err
 		return session.Tag{}, err
 	}
 	defer args.Close()
-	if args.At.Writes != nil {
-		run = func(p *portal, text string, sink exec.Sink) (int64, error) {
-			return s.executor.RunAt(args.At, p.compiled, p.params, text, sink)
-		}
-	}
 	inner.params, inner.compiled = args.Values, ps.compiled
 	if err := s.portals.enter(inner, false); err != nil {
 		return session.Tag{}, err
 	}
 	c := inner.compiled
+	opt := query.RunOptions{At: args.At}
 	if showsSteps(c, p.ps != nil) {
-		run = func(p *portal, text string, _ exec.Sink) (int64, error) {
-			return s.executor.RunShowing(c, p.params, text, s.showStep)
+		opt.Show = s.showStep
+	}
+	if opt.At.Writes != nil || opt.Show != nil {
+		run = func(p *portal, text string, sink exec.Sink) (int64, error) {
+			return s.executor.Run(c, p.params, text, sink, opt)
 		}
 	}
 	sink, err := s.beginRows(c.Columns, p.formats)

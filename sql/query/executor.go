@@ -46,29 +46,23 @@ type Executor struct {
 // RetriesMax is the maximum number of times that the server repeats a statement.
 const RetriesMax = 50
 
+// RunOptions has the rare parameters of Run.
+type RunOptions struct {
+	// At, if set, is the snapshot of the query. It is a result of EvalArguments.
+	At txn.Snapshot
+	// Show is exec.Context.Show.
+	Show func(*plan.Physical) (exec.Sink, error)
+}
+
 // Run executes a plan to its end, and returns the number of its rows. text is the statement, for auto_explain. sink may be nil. The
 // caller must have called Enter.
-func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
-	mem := ex.state.Memory.NewAccount()
-	defer mem.Close()
-	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(ex.Context(params, mem), c, text), sink)
-}
-
-// RunShowing is like Run for a statement with rules and without a result. show is exec.Context.Show.
-func (ex *Executor) RunShowing(c *Plan, params []types.Datum, text string, show func(*plan.Physical) (exec.Sink, error)) (int64, error) {
-	mem := ex.state.Memory.NewAccount()
-	defer mem.Close()
-	x := ex.Observed(ex.Context(params, mem), c, text)
-	x.Show = show
-	return exec.Run(ex.state.Ctx, c.Plan, x, nil)
-}
-
-// RunAt is like Run for a query whose snapshot is a result of EvalArguments.
-func (ex *Executor) RunAt(at txn.Snapshot, c *Plan, params []types.Datum, text string, sink exec.Sink) (int64, error) {
+func (ex *Executor) Run(c *Plan, params []types.Datum, text string, sink exec.Sink, opt RunOptions) (int64, error) {
 	mem := ex.state.Memory.NewAccount()
 	defer mem.Close()
 	x := ex.Context(params, mem)
-	defer ex.resume(at, c, x)()
+	if x.Show = opt.Show; opt.At.Writes != nil {
+		defer ex.resume(opt.At, c, x)()
+	}
 	return exec.Run(ex.state.Ctx, c.Plan, ex.Observed(x, c, text), sink)
 }
 

@@ -554,7 +554,7 @@ func (u *Runner) copyTo(st *ast.Copy) (session.Tag, error) {
 	if err := out.begin(columns); err != nil {
 		return session.Tag{}, err
 	}
-	n, err := u.Executor.Run(c, nil, u.Recorder.MessageText(), out)
+	n, err := u.Executor.Run(c, nil, u.Recorder.MessageText(), out, query.RunOptions{})
 	if err != nil {
 		return session.Tag{}, err
 	}
