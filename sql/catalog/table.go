@@ -277,6 +277,9 @@ type Index struct {
 	// Period marks a primary key or unique constraint whose last column is WITHOUT OVERLAPS. Its index is that of an exclusion
 	// constraint, so Unique is not set.
 	Period bool `d:"70"`
+	// ColumnNames has the names of the declared keys and of Include as of the index's definition. It is nil until one of these columns
+	// is renamed. pg_attribute shows these names, and the names of copies of the index consist of them.
+	ColumnNames []string `d:"80"`
 }
 
 // Excludes reports whether the index enforces an exclusion constraint, or a key that works like one.

@@ -26,6 +26,12 @@ var schemaSetUp = []string{
 const (
 	userRelations = "select relname from pg_class where relnamespace = 'public'::regnamespace and relname <> 'log' and relkind in "
 	userColumns   = "select attname from pg_attribute where attrelid = $1 and attnum > 0 and not attisdropped"
+	withFamily    = "with recursive family (id) as (select $1::oid union select inhrelid from pg_inherits join family on inhparent = id) "
+	// For a new type or expression, PostgreSQL drops the partitions' copies of indexes and keys, and creates others. It thereby loses
+	// their names, comments and replica identities, and fails if a generated name belongs to another index. Spanlite keeps the copies.
+	redefinable = userColumns + " and attname not in (select c.attname from pg_partition_tree($1) join pg_attribute c on c.attrelid = relid " +
+		"join pg_depend on refobjid = relid and refobjsubid = c.attnum left join pg_constraint k on k.oid = objid " +
+		"where not isleaf and (classid = 'pg_class'::regclass and objid <> relid or conindid > 0))"
 )
 
 // schemaNames has the queries for the names of existing objects. $1 is the table of the statement.
@@ -35,21 +41,20 @@ var schemaNames = map[string]string{
 	"standalone":  userRelations + "('r', 'p') and not relispartition",
 	"view":        userRelations + "('v')",
 	"matview":     userRelations + "('m')",
-	// PostgreSQL names the copy of an index after the former names of its columns.
-	"copyable": userRelations + "('r', 'p') and not exists (select from pg_index join pg_attribute i on i.attrelid = indexrelid " +
-		"join pg_attribute c on c.attrelid = indrelid and c.attnum = indkey[i.attnum - 1] where indrelid = pg_class.oid and not i.attname ^@ c.attname)",
 	"indexes":     userRelations + "('i', 'I')",
 	"parent":      "select inhparent::regclass::text from pg_inherits where inhrelid = $1",
 	"index":       "select indexrelid::regclass::text from pg_index where indrelid = $1",
 	"parentindex": "select indexrelid::regclass::text from pg_index join pg_inherits on indrelid = inhparent where inhrelid = $1",
 	"col":         userColumns,
 	"int":         userColumns + " and atttypid in (20, 21, 23, 1700)",
-	// PostgreSQL would create the indexes and keys of the partitions again, and so lose their names and comments.
-	"retypable": userColumns + " and not exists (select from pg_depend d join pg_partitioned_table on partrelid = refobjid " +
-		"left join pg_constraint k on k.oid = objid where refobjid = attrelid and refobjsubid = attnum and (classid = 'pg_class'::regclass or conindid > 0))",
-	// If a NOT NULL constraint is inherited and NOT VALID, PostgreSQL's SET NOT NULL omits the validation.
-	"validated": userColumns + " and " +
-		"not exists (select from pg_constraint where conrelid = attrelid and conkey = array[attnum] and not conislocal and not convalidated)",
+	"retypable":   redefinable,
+	// SET EXPRESSION on a child makes PostgreSQL drop the inherited constraints of the column, although the parent still has them.
+	"regenerable": redefinable + " and (attgenerated = '' or not exists (select from pg_constraint where conrelid = attrelid and attnum = any(conkey) and not conislocal))",
+	// PostgreSQL checks a NOT ENFORCED foreign key in DETACH. In TRUNCATE, this depends on whether the tables have ever had triggers.
+	"removable": withFamily + "select $1::text where not exists (select from pg_constraint join family on confrelid = id where not conenforced)",
+	// PostgreSQL's SET NOT NULL omits the validation of a NOT VALID constraint that the table inherits, or that a descendant has.
+	"validated": userColumns + " and attname not in (" + withFamily + "select c.attname from family join pg_constraint on conrelid = id " +
+		"join pg_attribute c on c.attrelid = id and conkey = array[c.attnum] where contype = 'n' and not convalidated and (id <> $1 or not conislocal))",
 	// Spanlite has no copies of a foreign key for the referenced partitions (docs/compatibility.md).
 	"constraint": "select conname from pg_constraint c where conrelid = $1 and not exists (select from pg_constraint p where p.oid = c.conparentid and p.conrelid = c.conrelid)",
 	"trigger":    "select tgname from pg_trigger where tgrelid = $1 and not tgisinternal",
@@ -64,7 +69,7 @@ var schemaGrammar = map[string][]string{
 		"alter table <t> <action>",
 		"alter table <t> <action>",
 		"alter table <t> <action> , <action>{|| , <action>}",
-		"alter table <t> {rename <retypable> to <new>|rename constraint <constraint> to <new>|rename to <new>|<action>|<action>}",
+		"alter table <t> {rename <col> to <new>|rename constraint <constraint> to <new>|rename to <new>|<action>|<action>}",
 	},
 	"action": {
 		"add <new> <type>{| default <n>| not null default <n>| default <n> check (<condition>)| unique| default 1 references <tables> (id)}",
@@ -74,7 +79,7 @@ var schemaGrammar = map[string][]string{
 		"alter <retypable> type <type> using <int> {+ 1|% 5|* 2}",
 		"alter <col> {set default <n>|drop default|drop not null|set statistics <n>}",
 		"alter <validated> set not null",
-		"alter <retypable> set expression as (<int> * 2)",
+		"alter <regenerable> set expression as (<int> * 2)",
 		"alter <int> {drop expression|add generated by default as identity (start 100)|drop identity if exists}",
 		"add {|constraint <new> }check (<condition>){|| not valid| no inherit| not enforced}",
 		"add {|constraint <new> }not null <col>{|| not valid| no inherit}",
@@ -104,12 +109,12 @@ var schemaGrammar = map[string][]string{
 	"family": {
 		"alter table <partitioned> attach partition <standalone> <bound>",
 		"alter table <partitioned> attach partition <standalone> <bound>",
-		"alter table <parent> detach partition <t>",
+		"alter table <parent> detach partition <removable>",
 		"create table <new> (id int, a int, b int, c text){| partition by range (id)}",
 		"create table <new> partition of <partitioned> <bound>",
-		"create table <new> {(like <copyable> including {all|constraints|indexes including generated})|() inherits (<t>{|, <tables>})|as table <t>}",
+		"create table <new> {(like <t> including {all|constraints|indexes including generated})|() inherits (<t>{|, <tables>})|as table <t>}",
 		"alter table <t> {inherit <tables>|no inherit <parent>}",
-		"{drop table <t>{| cascade}|truncate <t>{| cascade}|alter table <parent> detach partition <t>}",
+		"{drop table <t>{| cascade}|truncate {<removable>|<t> cascade}|alter table <parent> detach partition <removable>}",
 	},
 	"bound": {"default", "default", "for values from (40) to (maxvalue)", "for values from ({0) to (20|20) to (40})", "for values in (21, 23, 25)", "for values with (modulus 2, remainder {0|1})"},
 	"dependent": {

@@ -336,7 +336,9 @@ func indexColumns(d Definer, t *catalog.Table, x *catalog.Index) []catalog.Colum
 	var out []catalog.Column
 	for n := 1; n <= len(x.Columns)+len(x.Include); n++ {
 		c := indexColumn(t, x, n)
-		if n <= len(x.Columns) && x.Columns[n-1].Num == 0 {
+		if x.ColumnNames != nil {
+			c.Name = x.ColumnNames[n-1]
+		} else if n <= len(x.Columns) && x.Columns[n-1].Num == 0 {
 			c.Name = d.ColumnName(t, x.Columns[n-1].Expr.SQL)
 		}
 		base := c.Name

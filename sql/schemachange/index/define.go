@@ -31,6 +31,28 @@ func LabelOf(e ast.Expr) string {
 	return "expr"
 }
 
+// ColumnNames returns the names of the columns of an index of t.
+func ColumnNames(x *change.Txn, t *catalog.Table, ix *catalog.Index) (names []string, _ error) {
+	if ix.ColumnNames != nil {
+		return ix.ColumnNames, nil
+	}
+	for _, c := range ix.AsDeclared().Columns {
+		if c.Num != 0 {
+			names = DistinctLabel(names, t.Column(c.Num).Name)
+			continue
+		}
+		e, err := x.StoredTree(t, c.Expr)
+		if err != nil {
+			return nil, err
+		}
+		names = DistinctLabel(names, LabelOf(e))
+	}
+	for _, n := range ix.Include {
+		names = DistinctLabel(names, t.Column(n).Name)
+	}
+	return names, nil
+}
+
 // PlainColumn returns el as a plain column if its expression is a column. A COLLATE clause of the expression becomes that of the
 // index.
 func PlainColumn(el *ast.IndexElem) *ast.IndexElem {

@@ -24,6 +24,8 @@ type Alteration struct {
 	cause  cause
 	// only means that the statement names the table with ONLY.
 	only bool
+	// drops means that the statement has an action that drops something.
+	drops bool
 	// replacesTriggers lets the parts of the parent's triggers replace triggers of the same name.
 	replacesTriggers bool
 	// unlocked means that only the descriptor is locked so far, and that others use the table (retype.go).
@@ -156,8 +158,10 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 	a.cause = from
 	actions := slices.Clone(stmt.Actions)
 	slices.SortStableFunc(actions, func(a, b *ast.AlterAction) int { return cmp.Compare(pass(a), pass(b)) })
-	// drops is the number of actions that drop something, or -1 if there are no others.
-	drops := slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) != passDrop })
+	a.drops = slices.ContainsFunc(actions, func(act *ast.AlterAction) bool { return pass(act) == passDrop })
+	if n := stepOfConstraints(actions); n > 0 {
+		return applyInSteps(x, stmt, id, from, actions[:n], actions[n:])
+	}
 	if n := stepOfAncestor(actions); n < len(actions) && len(a.old.InheritedBy) > 0 && from != FromParent {
 		return applyInSteps(x, stmt, id, from, actions[:n], actions[n:])
 	}
@@ -188,7 +192,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 	}
 	if !stmt.Only && a.old.Partitioned() {
 		err = alterPartitions(x, stmt, a.old)
-	} else if a.old.Partitioned() && drops != 0 {
+	} else if a.old.Partitioned() && a.drops {
 		err = leavePartitions(x, id)
 	}
 	if err != nil {
@@ -205,6 +209,18 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 		}
 	}
 	return a.recheckForeignKeys()
+}
+
+// stepOfConstraints returns how many of the sorted actions must be complete before the others begin, or 0. VALIDATE CONSTRAINT and
+// ALTER CONSTRAINT may name a constraint that the statement adds. A foreign key exists only after finish, and children get their
+// copies even later.
+func stepOfConstraints(actions []*ast.AlterAction) int {
+	if !slices.ContainsFunc(actions, func(act *ast.AlterAction) bool {
+		return act.Kind == ast.ValidateConstraint || act.Kind == ast.AlterConstraint
+	}) {
+		return 0
+	}
+	return slices.IndexFunc(actions, func(act *ast.AlterAction) bool { return pass(act) == passOther })
 }
 
 // stepOfAncestor returns how many of the sorted actions the children of a table can follow at once. They see only the final state of

@@ -69,8 +69,11 @@ const (
 	passType
 	passAddColumn
 	passSetExpression
-	passOther
+	passSetNotNull
+	passAddKey // and NOT NULL constraints, which a primary key may imply
+	passSetDefault
 	passAddConstraint
+	passOther
 )
 
 // alterActions has a row for each action. TestAlterActions checks that each row is complete. Event triggers report the
@@ -93,7 +96,7 @@ func init() {
 			check: checkColumnType, apply: (*Alteration).setColumnType, recurse: toChildren,
 		},
 		ast.AlterColumnSetDefault: {
-			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passOther, lock: change.AccessExclusiveLock,
+			name: "ALTER COLUMN ... SET DEFAULT", on: onTable | onView, pass: passSetDefault, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
 		},
 		ast.AlterColumnDropDefault: {
@@ -101,7 +104,7 @@ func init() {
 			apply: onColumn((*Alteration).dropColumnDefault), recurse: toChildren, applyOther: alterViewDefault,
 		},
 		ast.AlterColumnSetNotNull: {
-			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
+			name: "ALTER COLUMN ... SET NOT NULL", on: onTable, pass: passSetNotNull, lock: change.AccessExclusiveLock,
 			apply: onColumn((*Alteration).setNotNull), recurse: recurseSetNotNull,
 		},
 		ast.AlterColumnDropNotNull: {
@@ -117,7 +120,7 @@ func init() {
 			check: checkDropExpression, apply: onColumn((*Alteration).dropExpression), recurse: toChildren,
 		},
 		ast.AlterColumnAddIdentity: {
-			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passOther, lock: change.AccessExclusiveLock,
+			name: "ALTER COLUMN ... ADD IDENTITY", on: onTable, pass: passSetDefault, lock: change.AccessExclusiveLock,
 			check: checkIdentity("add identity to a column of"), apply: onIdentity((*Alteration).addIdentity), recurse: toPartitions,
 		},
 		ast.AlterColumnSetIdentity: {
@@ -233,7 +236,12 @@ func init() {
 	}
 }
 
-func pass(act *ast.AlterAction) alterPass { return alterActions[act.Kind].pass }
+func pass(act *ast.AlterAction) alterPass {
+	if act.Kind == ast.AddConstraint && act.Table.Kind != ast.ConstraintCheck && act.Table.Kind != ast.ConstraintForeignKey {
+		return passAddKey
+	}
+	return alterActions[act.Kind].pass
+}
 
 // lockLevel returns the strongest lock that one of the actions needs.
 func lockLevel(actions ...*ast.AlterAction) (level change.Level) {

@@ -47,12 +47,8 @@ func checkAddColumn(a *Alteration, act *ast.AlterAction, p position) error {
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot add column to a partition")
 	}
 	_, _, exists := a.T.ColumnByName(act.Column.Name)
-	newInDescendants := p.ancestor && !exists
-	if p.withoutPartitions || newInDescendants && p.only {
-		return invalidDefinition("column must be added to child tables too")
-	}
 	identity := slices.ContainsFunc(act.Column.Constraints, func(c *ast.ColumnConstraint) bool { return c.Kind == ast.ConstraintIdentity })
-	if identity && newInDescendants && !a.T.Partitioned() {
+	if identity && p.ancestor && !p.only && !exists && !a.T.Partitioned() {
 		return invalidDefinition("cannot recursively add identity column to table that has child tables")
 	}
 	return nil
@@ -128,6 +124,9 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 		a.compute[num] = e
 	case col.NotNull:
 		a.check.NotNull = append(a.check.NotNull, num)
+	}
+	if a.leavesChildren() {
+		return invalidDefinition("column must be added to child tables too")
 	}
 	for _, k := range slices.Concat(nc.Checks, mergeKeys(nc.Keys), nc.References) {
 		if err := a.addConstraint(k); err != nil {
@@ -225,7 +224,16 @@ func recurseDropColumn(r *recursion, act *ast.AlterAction) (bool, error) {
 }
 
 func checkColumnType(a *Alteration, act *ast.AlterAction, p position) error {
-	if c, _, ok := a.T.ColumnByName(act.Name); ok && c.Generated != nil && act.Using != nil {
+	if c, _, ok := a.T.ColumnByName(act.Name); ok && c.Identity != 0 && !c.SharesIdentity {
+		typ, err := a.Txn.UsableType(act.Type)
+		if err != nil {
+			return err
+		}
+		if err := tabledef.IdentityType(typ); err != nil {
+			return err
+		}
+	}
+	if c, _, ok := a.old.ColumnByName(act.Name); ok && c.Generated != nil && act.Using != nil {
 		return sqlstate.New(sqlstate.InvalidColumnDefinition, "cannot specify USING when altering type of generated column").
 			WithDetail("Column %q is a generated column.", c.Name).At(int(act.NamePos))
 	}
@@ -254,18 +262,19 @@ func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction) error {
 
 // setColumnType executes ALTER COLUMN ... SET DATA TYPE.
 func (a *Alteration) setColumnType(act *ast.AlterAction) error {
-	if _, again := a.retyped[act.Name]; again {
+	x, t := a.Txn, a.T
+	c, err := a.column(act.Name)
+	if err != nil {
+		return err
+	}
+	if !a.old.Column(c.Num).Type.Identical(c.Type) {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of column %q twice", act.Name)
 	}
 	if a.retyped == nil {
 		a.retyped = make(map[string]bool)
 	}
 	a.retyped[act.Name] = true
-	x, t := a.Txn, a.T
-	c, err := a.column(act.Name)
-	if err != nil {
-		return err
-	}
+	delete(a.compute, c.Num) // the last USING wins
 	typ, err := x.UsableType(act.Type)
 	if err != nil {
 		return err
@@ -307,19 +316,10 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	if err := a.checkChildrenRetyped(act); err != nil {
 		return err
 	}
-	for _, k := range t.Columns {
-		if k.Generated != nil && slices.Contains(k.Generated.Columns, c.Num) {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column").
-				WithDetail("Column %q is used by generated column %q.", c.Name, k.Name)
-		}
-	}
-	if users := columnUsers(x, t, c.Num, ""); len(users) > 0 {
-		return errColumnInUse(x, users[0], c.Name)
+	if err := checkUnused(x, t, c); err != nil {
+		return err
 	}
 	if c.Identity != 0 && !c.SharesIdentity {
-		if err := tabledef.IdentityType(typ); err != nil {
-			return err
-		}
 		retype := func() error {
 			return a.changeIdentity(c, []ast.Option{{Pos: ast.NoPos, Name: "as", Value: &ast.String{Value: typ.Name}}})
 		}
@@ -331,6 +331,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	}
 	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
+	a.redefineUsers(c)
 	if c.Default != nil && c.Identity == 0 {
 		if err := x.CheckDefault(c, c.Default.SQL); err != nil {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %s", c.Name, typ.Plain())
@@ -392,6 +393,53 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	return nil
 }
 
+// checkUnused returns an error if an object that depends on a column prevents a new type.
+func checkUnused(x *change.Txn, t *catalog.Table, c *catalog.Column) error {
+	for _, k := range t.Columns {
+		if k.Generated != nil && slices.Contains(k.Generated.Columns, c.Num) {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot alter type of a column used by a generated column").
+				WithDetail("Column %q is used by generated column %q.", c.Name, k.Name)
+		}
+	}
+	if users := columnUsers(x, t, c.Num, ""); len(users) > 0 {
+		return errColumnInUse(x, users[0], c.Name)
+	}
+	return nil
+}
+
+// redefineUsers follows PostgreSQL, which drops the indexes and constraints of a column for a new type or expression, and defines
+// them again. A constraint that the table only inherits thus becomes a fresh copy of the parent's constraint.
+func (a *Alteration) redefineUsers(c *catalog.Column) {
+	t := a.T
+	for ix := range t.AllIndexes {
+		if ix.Uses(c.Num) {
+			ix.ColumnNames = nil
+		}
+	}
+	if a.cause != FromParent {
+		return
+	}
+	if k, valid := a.inheritedNotNull(c); c.Required.NotLocal && k.NotLocal {
+		if !change.ConstraintNamed(t, k.Name) {
+			c.Required.Name = k.Name
+		}
+		c.Required.Comment, c.NotNull = "", c.NotNull && valid
+	}
+	for i := range t.Checks {
+		k := &t.Checks[i]
+		if !k.NotLocal && !k.Inherited || !slices.Contains(k.Expr.Columns, c.Num) {
+			continue
+		}
+		valid, enforced := false, false
+		for _, p := range a.Txn.Catalog.ParentsOf(t) {
+			if from := p.CheckByName(k.Name); from != nil && !from.NoInherit {
+				valid, enforced = valid || !from.NotValid, enforced || !from.NotEnforced
+			}
+		}
+		k.Comment, k.NotValid, k.NotEnforced = "", k.NotValid || !valid, k.NotEnforced || !enforced
+	}
+}
+
 // checkRetyped returns an error if a definition does not fit the new types of its columns. It runs after all actions, because a
 // definition can have several such columns.
 func (a *Alteration) checkRetyped() error {
@@ -403,13 +451,6 @@ func (a *Alteration) checkRetyped() error {
 		if c.Generated != nil {
 			if _, err := a.bindGenerated(c); err != nil {
 				return err
-			}
-		}
-		for _, k := range t.Checks {
-			if slices.Contains(k.Expr.Columns, c.Num) {
-				if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
-					return err
-				}
 			}
 		}
 		for ix := range t.AllIndexes {
@@ -424,8 +465,63 @@ func (a *Alteration) checkRetyped() error {
 				return err
 			}
 		}
+		if err := a.checkRetypedBelow(c.Name); err != nil {
+			return err
+		}
+		for _, k := range t.Checks {
+			if slices.Contains(k.Expr.Columns, c.Num) {
+				if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
+					return err
+				}
+			}
+		}
 		if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
 			return err
+		}
+	}
+	return nil
+}
+
+// checkRetypedBelow returns an error if a descendant's views or indexes prevent the new type of a column. The recursion finds this too,
+// but PostgreSQL reports such a fault before that of any table's constraint. It visits the tables by level, and then by age. If the
+// statement drops something, the descendants may still lose the users of the column.
+func (a *Alteration) checkRetypedBelow(column string) error {
+	if a.cause == FromParent || a.drops {
+		return nil
+	}
+	x, queue := a.Txn, slices.Sorted(slices.Values(a.T.ChildrenOf()))
+	for i := 0; i < len(queue); i++ {
+		child := x.Catalog.Table(queue[i])
+		if child == nil {
+			return change.ErrUnreadableChild(queue[i])
+		}
+		for _, id := range slices.Sorted(slices.Values(child.ChildrenOf())) {
+			if len(child.InheritedBy) == 0 || !slices.Contains(queue, id) {
+				queue = append(queue, id)
+			}
+		}
+		child = catalog.Clone(child)
+		for _, c := range child.Live {
+			if from, _, ok := a.T.ColumnByName(c.Name); ok && a.retyped[c.Name] {
+				c.Type, c.Collation = from.Type, from.Collation
+			}
+		}
+		own, _, ok := child.ColumnByName(column)
+		if !ok {
+			continue
+		}
+		if err := checkUnused(x, child, own); err != nil {
+			return err
+		}
+		for ix := range child.AllIndexes {
+			for _, e := range expressionsOf(ix) {
+				if !slices.Contains(e.Columns, own.Num) {
+					continue
+				}
+				if _, err := x.BindStored(child, "index expressions", e.SQL); err != nil {
+					return err
+				}
+			}
 		}
 	}
 	return nil
@@ -725,6 +821,16 @@ func RenameColumn(x *change.Txn, rel catalog.Relation, from, to string) error {
 	}
 	if _, table := d.(*catalog.Table); table && catalog.SystemColumn(to) != nil {
 		return sqlstate.New(sqlstate.DuplicateColumn, "column name %q conflicts with a system column name", to)
+	}
+	if t, ok := d.(*catalog.Table); ok {
+		for ix := range t.AllIndexes {
+			if !ix.Uses(cols[at].Num) {
+				continue
+			}
+			if ix.ColumnNames, err = index.ColumnNames(x, t, ix); err != nil {
+				return err
+			}
+		}
 	}
 	cols[at].Name = to
 	return x.Catalog.Put(x.Ctx, d)

@@ -117,6 +117,11 @@ func checkDropConstraint(a *Alteration, act *ast.AlterAction, p position) error 
 	isCheck := t.CheckByName(act.Name) != nil
 	if p.child {
 		ix := t.IndexByName(act.Name)
+		if ix != nil && ix.Constraint != 0 && ix.Parent != 0 {
+			if px := a.Txn.Catalog.Table(t.Parent).IndexByOID(ix.Parent); px != nil && px.Constraint == 0 { // only the index is inherited
+				return change.ErrRequiredBy("index "+ix.Name, "index "+px.Name)
+			}
+		}
 		if isCheck && a.Txn.Catalog.CheckParents(t, act.Name) > 0 || ix != nil && ix.Constraint != 0 && ix.Parent != 0 ||
 			slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.Name == act.Name && fk.Parent != 0 }) {
 			return errDropInherited(t, act.Name)

@@ -43,6 +43,7 @@ func (a *Alteration) setExpression(c *catalog.Column, act *ast.AlterAction) erro
 	if err := tabledef.SetGenerated(a.Txn, a.T, c, act.Expr); err != nil {
 		return change.WithoutPosition(err)
 	}
+	a.redefineUsers(c)
 	return a.regenerate(c)
 }
 

@@ -110,10 +110,7 @@ func Create(x *change.Txn, stmt *ast.CreateTable) error {
 	if err := inherited.check(t); err != nil {
 		return err
 	}
-	if err := Finish(x, t, cols, constraints); err != nil {
-		return err
-	}
-	if err := tabledef.CopyLike(x, t, stmt.Elements); err != nil {
+	if err := Finish(x, t, cols, constraints, stmt.Elements...); err != nil {
 		return err
 	}
 	return joinParents(x, t, t.InheritsFrom)
@@ -171,9 +168,8 @@ func mergeKeys(keys []*ast.TableConstraint) []*ast.TableConstraint {
 			return !isPrimary(k) && sameNames(o.Columns, k.Columns) && sameNames(o.Include, k.Include) &&
 				o.NullsNotDistinct == k.NullsNotDistinct && o.Period == k.Period && deferrable(o) == deferrable(k) && o.Deferral.Deferred == k.Deferral.Deferred
 		})
-		copied := k.Pos == ast.NoPos // PostgreSQL adds the constraints of LIKE later
 		switch {
-		case i < 0 || copied:
+		case i < 0:
 			out = append(out, k)
 		case out[i].Name == "":
 			named := *out[i]
@@ -191,8 +187,8 @@ func mergeKeys(keys []*ast.TableConstraint) []*ast.TableConstraint {
 	return out
 }
 
-// Finish adds the constraints to a new table and writes its descriptor.
-func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constraints []*ast.TableConstraint) error {
+// Finish adds the constraints to a new table and writes its descriptor. It also completes the LIKE clauses among elements.
+func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constraints []*ast.TableConstraint, elements ...ast.TableElement) error {
 	var keys, checks, notNulls, refs, exclusions []*ast.TableConstraint
 	for _, c := range cols {
 		keys, checks, refs = append(keys, c.Keys...), append(checks, c.Checks...), append(refs, c.References...)
@@ -264,6 +260,9 @@ func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constra
 		if err := tabledef.AddExclusion(x, t, k); err != nil {
 			return err
 		}
+	}
+	if err := tabledef.CopyLike(x, t, elements); err != nil { // a foreign key may reference a copied index
+		return err
 	}
 	for _, k := range refs {
 		if _, err := tabledef.AddForeignKey(x, t, valid(k)); err != nil {

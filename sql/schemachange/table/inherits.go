@@ -37,8 +37,8 @@ func inheritanceParent(x *change.Txn, name ast.ObjectName, temporary bool) (*cat
 	return x.AtLevel(change.ShareUpdateExclusiveLock).MutableTable(t.ID) // the columns and constraints may change during the wait for the lock
 }
 
-func inheritedTwice(parent *catalog.Table) error {
-	return sqlstate.New(sqlstate.DuplicateTable, "relation %q would be inherited from more than once", parent.Name)
+func inheritedTwice(parent catalog.Relation) error {
+	return sqlstate.New(sqlstate.DuplicateTable, "relation %q would be inherited from more than once", parent.Head().Name)
 }
 
 // conflicts has the columns of a new table whose parents have different defaults or generation expressions, with the first of these.
@@ -48,16 +48,23 @@ type conflicts map[string]*catalog.Expr
 // inheritAll copies the columns and check constraints of the parents to a new table.
 func inheritAll(x *change.Txn, t *catalog.Table, names []ast.ObjectName) (conflicts, error) {
 	m := conflicts{}
-	var parents []*catalog.Table
 	for _, n := range names {
+		rel, err := x.Relation(n)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(t.InheritsFrom, rel.Head().ID) {
+			return nil, inheritedTwice(rel)
+		}
+		t.InheritsFrom = append(t.InheritsFrom, rel.Head().ID)
+	}
+	var parents []*catalog.Table
+	for i, n := range names {
 		p, err := inheritanceParent(x, n, t.Temporary())
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(t.InheritsFrom, p.ID) {
-			return nil, inheritedTwice(p)
-		}
-		t.InheritsFrom, parents = append(t.InheritsFrom, p.ID), append(parents, p)
+		t.InheritsFrom[i], parents = p.ID, append(parents, p)
 	}
 	for _, p := range parents {
 		for _, c := range p.Live {

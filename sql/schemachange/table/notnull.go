@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -134,8 +135,24 @@ func (a *Alteration) keyNotNull(c *catalog.Column) error {
 				return err
 			}
 		}
+	} else if err := mergesBelow(a.Txn, a.T, c.Name); err != nil {
+		return err
 	}
 	return a.newNotNull(c, catalog.NotNullConstraint{}, true)
+}
+
+// mergesBelow returns an error if a descendant of t declares a NOT NULL constraint that conflicts with a valid one of t. The recursion
+// would find this too, but PostgreSQL reports it before any fault of the key.
+func mergesBelow(x *change.Txn, t *catalog.Table, column string) error {
+	for _, child := range x.Catalog.WithChildren(t)[1:] {
+		if own, _, ok := child.ColumnByName(column); ok && own.RejectsNull() && !own.Required.NotLocal {
+			below := Alteration{Txn: x, T: child}
+			if err := below.mergeNotNull(new(*own), catalog.NotNullConstraint{NotLocal: true}, true); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // fitsPrimaryKey returns an error if the NOT NULL constraint of a column is too weak for a primary key.

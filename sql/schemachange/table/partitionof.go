@@ -386,11 +386,6 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 	if err := x.Catalog.CheckAcyclic(x.Ctx, old, &below); err != nil {
 		return err
 	}
-	for _, fk := range parent.ForeignKeys {
-		if fk.RefTable == old.ID {
-			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot attach table %q as a partition because it is referenced by foreign key %q", old.Name, fk.Name)
-		}
-	}
 	if err := samePersistence("attach", parent, old.Temporary()); err != nil {
 		return err
 	}
@@ -441,6 +436,11 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 		return err
 	}
 	// The foreign keys come last. If one references the parent, the rows of the new partition may reference each other.
+	for _, fk := range parent.ForeignKeys {
+		if fk.RefTable == old.ID {
+			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot attach table %q as a partition because it is referenced by foreign key %q", old.Name, fk.Name)
+		}
+	}
 	if a, err = alteration(x, old.ID); err != nil {
 		return err
 	}

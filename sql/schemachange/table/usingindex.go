@@ -116,5 +116,14 @@ func (a *Alteration) keyIndex(k *ast.TableConstraint) (*catalog.Index, error) {
 			return refuse(sqlstate.WrongObjectType, "index %q column number %d does not have default sorting behavior", name, i+1)
 		}
 	}
+	for i, c := range ix.Columns {
+		if slices.ContainsFunc(ix.Columns[:i], func(o catalog.IndexColumn) bool { return o.Num == c.Num }) {
+			what := "unique"
+			if k.Kind == ast.ConstraintPrimaryKey {
+				what = "primary key"
+			}
+			return refuse(sqlstate.DuplicateColumn, "column %q appears twice in %s constraint", t.Column(c.Num).Name, what)
+		}
+	}
 	return ix, nil
 }

@@ -199,31 +199,3 @@ func equalFirst(ix *catalog.Index) {
 	}
 	ix.Columns = columns
 }
-
-// exclusionOf returns the definition of an exclusion constraint, for CREATE TABLE with LIKE.
-func exclusionOf(x *change.Txn, t *catalog.Table, ix *catalog.Index) (*ast.TableConstraint, error) {
-	k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintExclude, Deferral: ast.Deferral{Deferrable: ix.Deferrable, Deferred: ix.Deferred},
-		Exclude: &ast.Exclusion{Method: index.MethodName(ix.Method)}}
-	for _, c := range ix.AsDeclared().Columns {
-		el := &ast.IndexElem{Pos: ast.NoPos, OpClass: ast.ObjectName{Pos: ast.NoPos, Name: c.OpClass}}
-		if c.Num != 0 {
-			el.Column = t.Column(c.Num).Name
-		} else {
-			var err error
-			if el.Expr, err = x.StoredTree(t, c.Expr); err != nil {
-				return nil, err
-			}
-		}
-		k.Exclude.Elems, k.Exclude.Operators = append(k.Exclude.Elems, el), append(k.Exclude.Operators, ast.Operator{Name: c.Exclude})
-	}
-	for _, n := range ix.Include {
-		k.Include = append(k.Include, ast.Name{Pos: ast.NoPos, Text: t.Column(n).Name})
-	}
-	if ix.Predicate != nil {
-		var err error
-		if k.Exclude.Where, err = x.StoredTree(t, ix.Predicate); err != nil {
-			return nil, err
-		}
-	}
-	return k, nil
-}

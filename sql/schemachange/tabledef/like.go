@@ -60,32 +60,16 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 			out = append(out, &ast.TableConstraint{Pos: ast.NoPos, Name: c.Name, Kind: ast.ConstraintCheck, Expr: e, NoInherit: c.NoInherit, NotEnforced: c.NotEnforced})
 		}
 	}
-	if included["indexes"] {
-		for ix := range t.AllIndexes {
-			if ix.Hidden || ix.Constraint == 0 {
-				continue
-			}
-			if ix.Constraint == catalog.ConstraintExclusion {
-				k, err := exclusionOf(x, t, ix)
-				if err != nil {
-					return nil, err
-				}
-				out = append(out, k)
-				continue
-			}
-			k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintUnique, NullsNotDistinct: ix.NullsNotDistinct, Period: ix.Period,
-				Deferral: ast.Deferral{Deferrable: ix.Deferrable, Deferred: ix.Deferred}}
-			if ix.Constraint == 'p' {
-				k.Kind = ast.ConstraintPrimaryKey
-			}
-			for _, c := range ix.Columns {
-				k.Columns = append(k.Columns, ast.Name{Pos: ast.NoPos, Text: t.Column(c.Num).Name})
-			}
-			for _, n := range ix.Include {
-				k.Include = append(k.Include, ast.Name{Pos: ast.NoPos, Text: t.Column(n).Name})
-			}
-			out = append(out, k)
+	if pk := t.PrimaryKey(); pk != nil && included["indexes"] { // it decides how the rows are stored, so CopyLike would be too late
+		k := &ast.TableConstraint{Pos: ast.NoPos, Kind: ast.ConstraintPrimaryKey, Period: pk.Period,
+			Deferral: ast.Deferral{Deferrable: pk.Deferrable, Deferred: pk.Deferred}}
+		for _, c := range pk.Columns {
+			k.Columns = append(k.Columns, ast.Name{Pos: ast.NoPos, Text: t.Column(c.Num).Name})
 		}
+		for _, n := range pk.Include {
+			k.Include = append(k.Include, ast.Name{Pos: ast.NoPos, Text: t.Column(n).Name})
+		}
+		out = append(out, k)
 	}
 	return out, nil
 }
@@ -120,8 +104,8 @@ func includedBy(l *ast.LikeClause) map[string]bool {
 	return included
 }
 
-// CopyLike copies what LIKE clauses include besides columns and constraints: indexes, statistics objects and comments. t is the
-// new table, which has no rows.
+// CopyLike copies what LIKE clauses include besides columns, checks and the primary key: indexes, statistics objects and comments.
+// t is the new table, which has no rows.
 func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) error {
 	for _, el := range elements {
 		l, ok := el.(*ast.LikeClause)
@@ -175,21 +159,18 @@ func CopyLike(x *change.Txn, t *catalog.Table, elements []ast.TableElement) erro
 			}
 			t.Statistics = append(t.Statistics, s)
 		}
-		if err := x.Catalog.Put(x.Ctx, t); err != nil {
-			return err
-		}
 	}
 	return nil
 }
 
-// copyIndexes copies the indexes of src that belong to no constraint, and the comments on all indexes.
+// copyIndexes copies the indexes of src except for the primary key, and the comments on all indexes.
 func copyIndexes(x *change.Txn, src, t *catalog.Table, comments bool) error {
 	for px := range src.AllIndexes {
 		if px.Hidden || !px.State.Readable() {
 			continue
 		}
-		var own *catalog.Index
-		if px.Constraint == 0 {
+		own := t.PrimaryKey()
+		if px.Constraint != 'p' {
 			ix, err := IndexPart(x, src, px, t)
 			if err != nil {
 				return err
@@ -197,10 +178,9 @@ func copyIndexes(x *change.Txn, src, t *catalog.Table, comments bool) error {
 			ix.Parent = 0
 			t.Indexes = append(t.Indexes, *ix)
 			own = &t.Indexes[len(t.Indexes)-1]
-		} else {
-			own = SamePart(src, px, t, func(ix *catalog.Index) bool { return ix.Constraint == px.Constraint })
 		}
-		if own != nil && comments {
+		own.ColumnNames = px.ColumnNames
+		if comments {
 			own.Comment = px.Comment
 		}
 	}

@@ -396,20 +396,9 @@ func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catal
 			c.Num = t.NumsOf(parent, []catalog.AttNum{c.Num})[0]
 		}
 	}
-	var label []string
-	for _, c := range ix.AsDeclared().Columns {
-		if c.Num != 0 {
-			label = index.DistinctLabel(label, t.Column(c.Num).Name)
-			continue
-		}
-		e, err := x.StoredTree(t, c.Expr)
-		if err != nil {
-			return nil, err
-		}
-		label = index.DistinctLabel(label, index.LabelOf(e))
-	}
-	for _, n := range ix.Include {
-		label = index.DistinctLabel(label, t.Column(n).Name)
+	label, err := index.ColumnNames(x, t, &ix)
+	if err != nil {
+		return nil, err
 	}
 	if err := index.CoversPartitionKey(t, &ix); err != nil {
 		return nil, err
@@ -423,7 +412,6 @@ func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catal
 	case catalog.ConstraintExclusion:
 		word = "excl"
 	}
-	var err error
 	if ix.Name, err = x.ChooseName(t.Schema, t.Name, names, word, usedBy(t)); err != nil {
 		return nil, err
 	}
