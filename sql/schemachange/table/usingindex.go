@@ -102,7 +102,7 @@ func (a *Alteration) keyIndex(k *ast.TableConstraint) (*catalog.Index, error) {
 	switch {
 	case ix.Constraint != 0:
 		return refuse(sqlstate.ObjectNotInPrereqState, "index %q is already associated with a constraint", name)
-	case !ix.State.Readable():
+	case !catalog.IndexValid(x.Catalog.Table, t, ix):
 		return refuse(sqlstate.ObjectNotInPrereqState, "index %q is not valid", name)
 	case !ix.Unique:
 		return refuse(sqlstate.WrongObjectType, "%q is not a unique index", name)

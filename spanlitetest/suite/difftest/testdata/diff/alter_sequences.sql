@@ -112,3 +112,7 @@ do $$ begin alter table siblings alter a type text; exception when others then r
 create unique index doubled on twice (id, id);
 alter table twice add unique using index doubled;
 alter table twice add primary key using index doubled;
+
+-- An index that lacks the parts of partitions is not valid.
+create index incomplete on only siblings (a);
+alter table siblings add unique using index incomplete;
