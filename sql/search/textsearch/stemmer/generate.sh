@@ -1,6 +1,6 @@
 #!/bin/sh
 # Generates the stemmers that the library lacks. The argument is the source of Snowball 2.2.0, in which "make snowball" has built
-# the compiler. PostgreSQL 15 has this version. Another one gives other stems, which would break existing indexes.
+# the compiler. Another version gives other stems, which would break existing indexes.
 set -eu
 
 source=${1:-}

@@ -33,6 +33,7 @@ func FuzzStem(f *testing.F) {
 	for _, example := range slices.Sorted(maps.Values(examples)) {
 		f.Add(strings.Fields(example)[0])
 	}
+	f.Add("ισαισα")
 	f.Fuzz(func(_ *testing.T, word string) {
 		for _, s := range stemmers {
 			s.Stem(strings.ToLower(word))
