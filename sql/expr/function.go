@@ -333,7 +333,7 @@ func (r *Registry) add(functions []*Function, operators []*Operator) {
 // overloads returns the overloads of an operator. left is nil for a prefix operator.
 //
 // If an operand has the type of an extension, some operators of this extension are included regardless of the search path. These
-// are the comparisons, and all operators of string types. Otherwise, citext would silently use the operators of text.
+// are the comparisons, and all operators of string types. For these, the binder checks the search path first.
 func (r *Registry) overloads(name string, left, right *types.T) []*Operator {
 	all := r.operators[name]
 	var added *Registry

@@ -312,7 +312,7 @@ func (b *binder) binary(e *ast.Binary) (expr.Expr, error) {
 		return nil, err
 	}
 	if _, ok := e.R.(*ast.Row); ok && lok && !isComparison(e.Op.Name) {
-		x, err := b.pc.Registry.Compare(b.s, e.Op.Name, l, r)
+		x, err := operatorUse{b, &e.Op}.registry().Compare(b.s, e.Op.Name, l, r)
 		return x, at(err, e.Pos)
 	}
 	return b.operator(&e.Op, l, r, e.Pos)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -16,6 +17,39 @@ import (
 // meaning. A tree without this OID uses an extension's operator only if no built-in one fits.
 //
 // Comparisons are an exception. They belong to their type, like its order, and need no search path (see expr.Registry.FindOperator).
+// Without the search path, PostgreSQL refuses them, or compares citext as text. operatorUse does the latter.
+
+// operatorUse is an operator in a statement that is not user-defined.
+type operatorUse struct {
+	b  *binder
+	op *ast.Operator
+}
+
+// registry returns the registry that resolves the operator.
+func (u operatorUse) registry() *expr.Registry { return u.b.pc.Registry.WithUserOperators(u.ofText) }
+
+// ofText returns the operator of text if op would be one of citext, but the search path or the schema of op does not have that
+// extension. Otherwise it returns nil. name differs from that of op within a comparison of rows.
+func (u operatorUse) ofText(name string, left, right *types.T) (*expr.Operator, error) {
+	b, op := u.b, u.op
+	l, r := storedtree.AsText(left), storedtree.AsText(right)
+	if l == left && r == right || op.OID != storedtree.OfText && (op.Stored || op.OID != 0) {
+		return nil, nil
+	}
+	own, _ := b.pc.Registry.FindOperator(name, left.Basic(), right.Basic())
+	if own == nil || types.OfExtension(own.Left) == "" {
+		return nil, nil
+	}
+	if op.OID == 0 {
+		if x, err := b.cat.ExtensionIn(b.ctx, op.Schema, types.OfExtension(own.Left)); x != nil || err != nil {
+			return nil, err
+		}
+	}
+	if b.storing() {
+		op.OID = storedtree.OfText
+	}
+	return b.pc.Registry.FindOperator(name, l.Basic(), r.Basic())
+}
 
 // extensionOperator is an operator of an installed extension.
 type extensionOperator struct {

@@ -61,7 +61,7 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 	if l == nil {
 		x, err = b.pc.Registry.Operator(b.s, op.Name, nil, r)
 	} else {
-		x, err = b.op(b.pc.Registry, op.Name, l, r, pos)
+		x, err = b.op(operatorUse{b, op}.registry(), op.Name, l, r, pos)
 	}
 	return x, at(b.inSchema(op, x, err, l, r.Type()), pos)
 }
@@ -114,7 +114,7 @@ func (b *binder) implied(in *ast.Implied) *expr.Registry {
 	})
 }
 
-// impliedOperator returns the user-defined operator that a node applies to two operands, or nil if the operator is not user-defined.
+// impliedOperator returns the operator that a node applies to two operands, or nil if the registry finds it by itself.
 func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *types.T) (o *expr.Operator, err error) {
 	if in.Stored && len(in.Operators) == 0 {
 		return nil, nil
@@ -137,7 +137,17 @@ func (b *binder) impliedOperator(in *ast.Implied, name string, left, right *type
 	} else {
 		o, err = b.userOperator(op, l, right)
 	}
-	if o == nil || err != nil {
+	if o == nil && err == nil {
+		op = &ast.Operator{Name: name, Stored: in.Stored}
+		if slices.Contains(in.Operators, storedtree.OfText) {
+			op.OID = storedtree.OfText
+		}
+		if o, err = (operatorUse{b, op}).ofText(name, left, right); op.OID != 0 && !slices.Contains(in.Operators, op.OID) {
+			in.Operators = append(in.Operators, op.OID)
+		}
+		return o, err
+	}
+	if err != nil {
 		return nil, err
 	}
 	if op.OID != 0 && !slices.Contains(in.Operators, op.OID) {
@@ -232,6 +242,9 @@ func searchesBuiltins(op *ast.Operator) bool {
 
 // addStored adds the candidates for an operator with an OID.
 func (b *binder) addStored(found *operatorCandidates, op *ast.Operator, left, right *types.T) error {
+	if op.OID == storedtree.OfText {
+		return nil
+	}
 	id := catalog.ID(op.OID)
 	if o := b.cat.OperatorByID(id); o != nil {
 		if o.Name == op.Name {

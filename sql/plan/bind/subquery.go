@@ -162,7 +162,7 @@ func (b *binder) quantified(e *ast.Quantified) (expr.Expr, error) {
 		r, err := expr.ScalarArrayOf(b.s, o, x, arr, e.All)
 		return r, at(err, e.Pos)
 	}
-	r, err := b.pc.Registry.NewScalarArray(b.s, e.Op.Name, x, arr, e.All)
+	r, err := operatorUse{b, &e.Op}.registry().NewScalarArray(b.s, e.Op.Name, x, arr, e.All)
 	return r, at(b.inSchema(&e.Op, r, err, x, elem), e.Pos)
 }
 

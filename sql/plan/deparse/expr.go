@@ -433,7 +433,7 @@ func (p *printer) binary(e *ast.Binary) {
 	if c, ok := p.notes.Exprs[e].(*expr.Call); ok && len(c.Args) == 2 {
 		l, r = argType(c, 0), argType(c, 1)
 	} else {
-		l, r = p.operator(e.Op.Name, p.typeOf(e.L), p.typeOf(e.R))
+		l, r = p.operator(e.Op.Name, operandFor(e.Op, p.typeOf(e.L)), operandFor(e.Op, p.typeOf(e.R)))
 	}
 	p.infix(e.Op, operand{e.L, l, true}, operand{e.R, r, true})
 }
@@ -455,7 +455,8 @@ func (p *printer) infix(op ast.Operator, l, r operand) {
 
 // operatorName returns the printed name of an operator. l and r are the types of its operands, which may be unknown.
 func (p *printer) operatorName(op ast.Operator, l, r *types.T) string {
-	if op.OID != 0 {
+	l, r = operandFor(op, l), operandFor(op, r)
+	if op.OID != 0 && op.OID != storedtree.OfText {
 		if x, ok := p.Plan.Catalog.ByID(catalog.ID(op.OID)).(*catalog.Extension); ok {
 			return p.Names.OperatorName(op.Name, x.Name, l, r)
 		}
@@ -475,6 +476,22 @@ func (p *printer) operatorName(op ast.Operator, l, r *types.T) string {
 		}
 	}
 	return p.Names.OperatorName(op.Name, extension, l, r)
+}
+
+// operandFor returns the type by which op was chosen for an operand of type t.
+func operandFor(op ast.Operator, t *types.T) *types.T {
+	if op.OID == storedtree.OfText {
+		return storedtree.AsText(t)
+	}
+	return t
+}
+
+// compared returns the left operand of a comparison with the rows of a query.
+func (p *printer) compared(op ast.Operator, e ast.Expr) operand {
+	if t := p.typeOf(e); operandFor(op, t) != t {
+		return operand{e, types.Text, true}
+	}
+	return operand{e: e, implicit: true}
 }
 
 // comparesMixed reports whether op compares dates and timestamps of different types, or text and name. PostgreSQL has operators
@@ -552,8 +569,11 @@ func (p *printer) implied(in *ast.Implied, name string, left, right *types.T) (o
 			return ast.Operator{Name: name, OID: ast.OID(o.OID)}, l, r
 		}
 	}
-	l, r = p.operator(name, left, right)
-	return ast.Operator{Name: name}, l, r
+	if op.Name = name; slices.Contains(in.Operators, storedtree.OfText) {
+		op.OID = storedtree.OfText
+	}
+	l, r = p.operator(name, operandFor(op, left), operandFor(op, right))
+	return op, l, r
 }
 
 // onlyImplied returns the operator of a node that applies only one.
@@ -639,8 +659,9 @@ func (p *printer) in(e *ast.In) {
 	if e.Query != nil {
 		p.notIf(e.Not, func() {
 			p.w("(")
-			p.expr(operand{e: e.X, implicit: true}, nil)
-			p.comparedQuery(e.X, onlyImplied(&e.Implied, "="), "ANY", e.Query)
+			op := onlyImplied(&e.Implied, "=")
+			p.expr(p.compared(op, e.X), nil)
+			p.comparedQuery(e.X, op, "ANY", e.Query)
 		})
 		return
 	}
@@ -728,10 +749,10 @@ func (p *printer) quantified(e *ast.Quantified) {
 		p.w("(")
 		if row, ok := e.X.(*ast.Row); ok {
 			p.w("(")
-			p.list(len(row.Elems), func(i int) { p.expr(operand{e: row.Elems[i], implicit: true}, inCall) })
+			p.list(len(row.Elems), func(i int) { p.expr(p.compared(e.Op, row.Elems[i]), inCall) })
 			p.w(")")
 		} else {
-			p.expr(operand{e: e.X, implicit: true}, nil)
+			p.expr(p.compared(e.Op, e.X), nil)
 		}
 		p.comparedQuery(e.X, e.Op, quantifier, e.Query)
 		return

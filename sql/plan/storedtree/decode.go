@@ -343,7 +343,7 @@ func (codec Codec) nameConstraint(c *ast.OnConflict) {
 // nameOperator sets the schema of an operator in a stored tree.
 func (codec Codec) nameOperator(op *ast.Operator) error {
 	op.Schema, op.Stored = catalog.PgCatalogName, true
-	if op.OID == 0 {
+	if op.OID == 0 || op.OID == OfText {
 		return nil
 	}
 	switch d := codec.Catalog.ByID(catalog.ID(op.OID)).(type) {
@@ -415,4 +415,16 @@ func hideVersions(node any) {
 			*versions = append(*versions, &ast.RowVersion{New: isNew})
 		}
 	}
+}
+
+// OfText takes the place of an operator's OID if the operator is that of text, although the type citext of an operand has its own.
+// The operator of citext was not in the search path when the tree was stored.
+const OfText = ast.OID(catalog.SchemaPgCatalog)
+
+// AsText returns the type that an operand has for the operators of text. t may be nil.
+func AsText(t *types.T) *types.T {
+	if t != nil && t.Basic().Family == types.FamCitext {
+		return types.Text
+	}
+	return t
 }

@@ -290,7 +290,7 @@ func (p *applier) change(ctx context.Context, m *message) error {
 	}
 	b := &p.batch
 	if r.target == nil {
-		if r.target, err = newTarget(p.session, r.remoteTable, r.table); err != nil {
+		if r.target, err = newTarget(ctx, b.coll, p.session, r.remoteTable, r.table); err != nil {
 			return err
 		}
 	}

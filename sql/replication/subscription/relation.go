@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,8 @@ type target struct {
 	table   *catalog.Table
 	// columns has the local column for each remote one.
 	columns []*catalog.Column
+	// equals has the operator that compares each of columns.
+	equals []string
 	// key has the positions in columns of a local unique key that the publisher sends with each change. It is nil if there is none.
 	key []int
 	// statements are the prepared statements by their shape: the kind of change, followed by a use for each column.
@@ -46,7 +49,7 @@ const (
 	useIsNull                        // finds the row by NULL
 )
 
-func newTarget(s Session, remote *remoteTable, t *catalog.Table) (*target, error) {
+func newTarget(ctx context.Context, coll *catalog.Collection, s Session, remote *remoteTable, t *catalog.Table) (*target, error) {
 	names := make([]string, len(remote.columns))
 	for i, c := range remote.columns {
 		names[i] = c.name
@@ -56,6 +59,12 @@ func newTarget(s Session, remote *remoteTable, t *catalog.Table) (*target, error
 		return nil, err
 	}
 	g := &target{session: s, remote: remote, table: t, columns: columns, statements: map[string]Statement{}}
+	g.equals = make([]string, len(columns))
+	for i, c := range columns {
+		if g.equals[i], err = equalsOperator(ctx, coll, c.Type); err != nil {
+			return nil, err
+		}
+	}
 	for x := range t.AllIndexes {
 		if g.key == nil {
 			g.key = g.usableKey(x)
@@ -227,7 +236,7 @@ func (b *builder) condition(uses []columnUse) string {
 			list = append(list, name+" IS NOT DISTINCT FROM NULL") // IS NULL would also find a composite value of NULLs
 		case uses[i]&useCompare == 0:
 		case c.Type.Equatable():
-			list = append(list, name+" = "+b.param(c))
+			list = append(list, name+" "+b.equals[i]+" "+b.param(c))
 		default: // such as json
 			list = append(list, name+"::text = "+b.param(c)+"::text")
 		}
@@ -236,4 +245,16 @@ func (b *builder) condition(uses []columnUse) string {
 		return "true"
 	}
 	return strings.Join(list, " AND ")
+}
+
+// equalsOperator returns the operator that a key of type t uses. The search path is empty, so a bare = would compare citext as text.
+func equalsOperator(ctx context.Context, coll *catalog.Collection, t *types.T) (string, error) {
+	if t.Basic().Family != types.FamCitext {
+		return "=", nil
+	}
+	e, err := coll.LookupExtension(ctx, types.OfExtension(t.Basic()))
+	if e == nil {
+		return "=", err
+	}
+	return "OPERATOR(" + quote.Ident(coll.SchemaName(e.Schema)) + ".=)", nil
 }

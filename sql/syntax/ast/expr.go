@@ -20,7 +20,7 @@ type Operator struct {
 	Schema string `d:"1"`
 	Name   string `d:"2"`
 	// OID is set only in stored trees. It identifies a user-defined operator, or the extension that provides the operator. It is 0
-	// for a built-in operator.
+	// for a built-in operator, or storedtree.OfText.
 	OID OID `d:"3"`
 	// Stored says that the operator is part of a stored tree, so the search path does not apply.
 	Stored bool

@@ -98,7 +98,6 @@ drop function if exists by_mail(citext);
 drop extension citext;
 select 'a'::citext;
 create extension citext schema ext;
--- @differs operators of extensions are found in any schema
 select 'a'::ext.citext = 'A';
 create table ext_user(a ext.citext);
 select format_type(atttypid, atttypmod) from pg_attribute where attrelid = 'ext_user'::regclass and attnum = 1;
