@@ -123,7 +123,27 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 		}
 		p = &portal{name: string(portalName)}
 	}
-	return s.bindPortal(p, ps, paramFormats, params, resultFormats)
+	err := s.bindPortal(p, ps, paramFormats, params, resultFormats)
+	if err != nil && s.state.Txn.Block == session.BlockOpen {
+		s.portals.keepUnbound(p, err)
+	}
+	return err
+}
+
+// keepUnbound opens a portal whose Bind has failed in a transaction block. As in PostgreSQL, the portal exists until the rollback.
+// PostgreSQL gives it its statement only after the parameters and the plan, and its columns after the check of privileges.
+func (ps *portals) keepUnbound(p *portal, err error) {
+	switch sqlstate.CodeOf(err) {
+	case sqlstate.ProtocolViolation:
+	case sqlstate.InsufficientPrivilege:
+		p.columns = nil
+	default:
+		p.stmt, p.columns = nil, nil
+	}
+	p.compiled, p.open, p.savepoints = nil, true, len(ps.state.Txn.Savepoints)
+	if p.name != "" {
+		ps.named[p.name] = p
+	}
 }
 
 // bindPortal opens p with a statement and its parameters.

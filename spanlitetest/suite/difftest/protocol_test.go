@@ -86,6 +86,33 @@ func TestMissingPrivilege(t *testing.T) {
 	}
 }
 
+// TestPortalOfFailedBind shows that a Bind that fails in a transaction block leaves a portal until the rollback.
+func TestPortalOfFailedBind(t *testing.T) {
+	p := newPair(t, "unbound")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("unbound")), newPeer(t, p.spanlite, shared.spanlite("unbound"))
+	for _, tc := range []struct {
+		query string
+		bind  pgproto3.Bind
+	}{
+		{"select id from t", pgproto3.Bind{}}, // needs a privilege
+		{"select 1", pgproto3.Bind{ResultFormatCodes: []int16{0, 0}}},
+		{"select $1::int", pgproto3.Bind{Parameters: [][]byte{[]byte("x")}}},
+		{"select $1::int", pgproto3.Bind{}},
+	} {
+		for _, portal := range []string{"", "p"} {
+			tc.bind.DestinationPortal = portal
+			execute := send(&pgproto3.Execute{Portal: portal}, &pgproto3.Sync{})
+			steps := []protocolStep{
+				send(&pgproto3.Query{String: "begin; set local role pg_signal_backend; savepoint s"}),
+				send(&pgproto3.Parse{Query: tc.query}, &tc.bind, &pgproto3.Sync{}),
+				execute, send(&pgproto3.Describe{ObjectType: 'P', Name: portal}, &pgproto3.Sync{}),
+				send(&pgproto3.Query{String: "rollback to s"}), execute,
+			}
+			require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)), describeSteps(steps))
+		}
+	}
+}
+
 // TestCursorStartsPipeline shows that an Execute message for a held cursor is a statement of the implicit transaction.
 func TestCursorStartsPipeline(t *testing.T) {
 	p := newPair(t, "held")
