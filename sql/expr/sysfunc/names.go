@@ -312,7 +312,7 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 		}
 		if f := n.host.Registry().FunctionByOID(oid); f != nil && f.Extension == "" {
 			if t.OID == types.OIDRegproc {
-				return quote.Ident(f.Name), true
+				return n.builtinName(f.Name), true
 			}
 			args := make([]string, len(f.Args))
 			for i, a := range f.Args {
@@ -322,7 +322,7 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 		}
 		if name, in, _, ok := system.FunctionByOID(oid); ok {
 			if t.OID == types.OIDRegproc {
-				return quote.Ident(name), true
+				return n.builtinName(name), true
 			}
 			args := make([]string, len(in))
 			for i, a := range in {
@@ -458,11 +458,32 @@ func (n Names) hidden(f *catalog.Function) bool {
 	return hiddenByBuiltin(n.host.Context(), n.host, n.host.Catalog(), f, len(f.Params))
 }
 
+// isOverloaded reports whether the search path has several functions with a name. regproc then shows the schema, as in PostgreSQL.
+func (n Names) isOverloaded(name string) bool {
+	count := len(system.FunctionsNamed(name))
+	found, err := n.host.Catalog().AllFunctions(n.host.Context(), "", name)
+	for _, f := range found {
+		if !n.hidden(f) {
+			count++
+		}
+	}
+	return count > 1 || err != nil
+}
+
+// builtinName returns the name of a built-in function for regproc.
+func (n Names) builtinName(name string) string {
+	if n.isOverloaded(name) {
+		return catalog.PgCatalogName + "." + quote.Ident(name)
+	}
+	return quote.Ident(name)
+}
+
 // routineName returns the name of a user-defined function for regproc. For regprocedure, it includes the argument types.
 func (n Names) routineName(t *types.T, f *catalog.Function) string {
 	name := quote.Ident(f.Name)
 	found, err := n.host.Catalog().AllFunctions(n.host.Context(), "", f.Name)
-	if err != nil || n.hidden(f) || !slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == f.ID }) {
+	if err != nil || n.hidden(f) || !slices.ContainsFunc(found, func(o *catalog.Function) bool { return o.ID == f.ID }) ||
+		t.OID == types.OIDRegproc && n.isOverloaded(f.Name) {
 		name = quote.Ident(n.host.Catalog().SchemaName(f.Schema)) + "." + name
 	}
 	if t.OID == types.OIDRegproc {
