@@ -26,7 +26,8 @@ func bookRooms(t *testing.T, typ, format string) {
 	ctx := t.Context()
 	admin := connect(ctx, t, config)
 	require.NoError(t, exec(ctx, admin, `create extension btree_gist;
-		create table booking (id serial primary key, room int, during `+typ+`, exclude using gist (room with =, during with &&))`))
+		create table booking (id serial primary key, room int, during `+typ+`, cancelled bool default false,
+			exclude using gist (room with =, during with &&) where (not cancelled))`))
 	var g errgroup.Group
 	var wishes atomic.Int64
 	for client := range 6 {
@@ -39,13 +40,15 @@ func bookRooms(t *testing.T, typ, format string) {
 				level := []string{"read committed", "repeatable read", "serializable"}[rng.IntN(3)]
 				sql := "begin isolation level " + level + ";"
 				for range 1 + rng.IntN(2) {
-					switch room := wishes.Add(1) / 12; rng.IntN(6) {
+					switch room := wishes.Add(1) / 12; rng.IntN(7) {
 					case 0:
 						sql += fmt.Sprintf("delete from booking where room = %d and during && %s;", room, between())
 					case 1:
 						sql += fmt.Sprintf("update booking set during = %s where id = (select min(id) from booking where room = %d);", between(), room)
 					case 2, 3: // a batch, whose second row has a room of its own
 						sql += fmt.Sprintf("insert into booking (room, during) values (%d, %s), (%d, %[2]s);", room, between(), -1-rng.Int32N(1<<30))
+					case 4:
+						sql += fmt.Sprintf("update booking set cancelled = not cancelled where room = %d and during && %s;", room, between())
 					default:
 						sql += fmt.Sprintf("insert into booking (room, during) values (%d, %s);", room, between())
 					}
@@ -69,7 +72,8 @@ func bookRooms(t *testing.T, typ, format string) {
 		})
 	}
 	require.NoError(t, g.Wait())
-	results, err := admin.Exec(ctx, `select count(*) from booking a join booking b on a.id < b.id and a.room = b.room and a.during && b.during;
+	results, err := admin.Exec(ctx, `select count(*) from booking a join booking b on a.id < b.id and a.room = b.room and a.during && b.during
+			and not a.cancelled and not b.cancelled;
 		select count(*) > 5 from booking where room >= 0`).ReadAll()
 	require.NoError(t, err)
 	require.Equal(t, "0", string(results[0].Rows[0][0]))

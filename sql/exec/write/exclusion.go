@@ -2,6 +2,7 @@ package write
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -20,6 +21,11 @@ import (
 // constraint compares with =. A writer first locks this key, and holds the lock until its transaction ends. It then looks for
 // conflicts among the existing rows. So two bookings of the same room wait for each other, and bookings of different rooms do
 // not.
+//
+// The search reads the newest committed rows, and locks none of them. This is enough, because a transaction cannot commit a row
+// that enters the constraint for a room without the lock of this room. The earlier holders of the lock have ended, so the search sees
+// their rows. Later holders wait, and will see the new row. While the lock is held, other transactions can only take rows away, which
+// causes no conflict. SERIALIZABLE cannot read beyond its snapshot, so its search locks what it reads, and fails if that is newer.
 //
 // rowenc.Codec.ExclusionSpans returns the spans to search. As in PostgreSQL, the search follows the write of each row. So the
 // changes are valid in the order of the journal, and a subscriber can apply them one by one. A deferrable constraint, which a
@@ -79,44 +85,27 @@ func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
 // excluded verifies that no row conflicts with the row of a check, if that row still exists.
 func (q *constraintQueue) excluded(u uniqueCheck) error {
 	w := q.r.writer(u.w)
-	if _, _, err := q.r.WithWrites().Get(q.r.Ctx, u.key, txn.ForUpdate); err != nil {
-		return err
-	}
 	values, err := w.excluding(u.index, u.row)
 	if err != nil {
 		return err
 	}
-	if _, there, err := q.r.WithWrites().Get(q.r.Ctx, u.subject, txn.Locking{}); err != nil {
-		return err
-	} else if !there {
-		return q.checkSuccessor(u, values)
-	}
-	return q.refuseConflict(u, values)
-}
-
-// refuseConflict returns an error if another row conflicts with the values of the row of a check.
-func (q *constraintQueue) refuseConflict(u uniqueCheck, values []types.Datum) error {
-	w := q.r.writer(u.w)
-	metQueued := false
-	ignored := func(key []byte) bool {
-		queued := q.queuedFor(key) > 0
-		metQueued = metQueued || queued
-		return queued || bytes.Equal(key, u.subject)
-	}
-	other, err := w.conflicting(u.index, values, ignored)
-	// A queued neighbour may hide a conflict. Its own check would fail, but a trigger could remove both rows before.
-	if other == nil && err == nil && metQueued && len(q.r.events) > 0 {
-		other, err = w.overlapping(u.index, values, ignored)
-	}
-	if other == nil || err != nil {
+	c, err := w.findConflict(u.index, u.key, func(s conflictSearch) (*clash, error) {
+		if _, there, err := q.r.WithWrites().Get(q.r.Ctx, u.subject, txn.Locking{}); err != nil {
+			return nil, err
+		} else if !there {
+			return q.searchSuccessor(s, u.subject, values)
+		}
+		return q.searchAround(s, indexedRow{entry: u.subject, row: u.row}, values)
+	})
+	if c == nil || err != nil {
 		return err
 	}
 	x := u.of()
-	key, err := w.keyText(x, u.row)
+	key, err := w.keyText(x, c.checked.row)
 	if err != nil {
 		return err
 	}
-	existing, err := w.keyText(x, other)
+	existing, err := w.keyText(x, c.other.row)
 	if err != nil {
 		return err
 	}
@@ -125,37 +114,127 @@ func (q *constraintQueue) refuseConflict(u uniqueCheck, values []types.Datum) er
 		"conflicts with existing key "+existing+".", "Key conflicts with existing key."), "", x.Name)
 }
 
-// checkSuccessor runs for a row that has gone before its check. A search for overlaps ends at the neighbours of a range, so the row
-// may have hidden its two neighbours from each other. The check therefore passes to one of them.
-func (q *constraintQueue) checkSuccessor(u uniqueCheck, values []types.Datum) error {
-	w := q.r.writer(u.w)
-	spans, err := w.codec.ExclusionSpans(u.of(), values)
-	at := slices.IndexFunc(spans, func(s rowenc.ExclusionSpan) bool { return s.First })
-	if at < 0 || err != nil {
-		return err
-	}
-	spans[at].Start = u.subject
-	queued := func(key []byte) bool { return q.queuedFor(key) > 0 }
-	return w.eachRow(u.of(), spans[at], queued, func(key []byte, row types.Row) (more bool, err error) {
-		if values, err = w.keyValues(u.index, row, nil); err != nil {
-			return false, err
-		}
-		u.subject, u.row = key, row
-		return false, q.refuseConflict(u, values)
-	})
+// indexedRow is a row with its key and the key of its index entry. The row of a check needs no key, since no other transaction can write it.
+type indexedRow struct {
+	entry, key []byte
+	row        types.Row
 }
 
-// eachRow calls fn for the entries of index x in a span that are not ignored, until fn returns false. The rows have the values that x uses.
+// clash is a pair of rows that violate a constraint.
+type clash struct{ checked, other indexedRow }
+
+// findConflict takes the lock of ExclusionLock for index i, and returns the result of a search under this lock.
 //
-// A writer locks only its row, and changes the entries when it commits. So before eachRow waits for a row, it releases the entries
-// that it has locked. It repeats the search after the wait.
-func (w *writer) eachRow(x *catalog.Index, span rowenc.ExclusionSpan, ignored func(key []byte) bool,
-	fn func(key []byte, row types.Row) (more bool, err error)) error {
-	t := w.r.WithWrites()
+// A conflicting row may be about to go: another transaction may have deleted it, or moved it out of the constraint's WHERE. As in
+// PostgreSQL, findConflict waits for that transaction. It gives up its new locks meanwhile, so that the other one can book the room
+// again. This is safe, because the check then starts anew, and only a search under the lock can accept a row.
+func (w *writer) findConflict(i int, lock []byte, search func(conflictSearch) (*clash, error)) (*clash, error) {
+	ctx, t := w.r.Ctx, w.r.WithWrites()
+	var awaited [][]byte
+	for {
+		locks := []txn.Read{{Key: lock, Lock: txn.ForUpdate, NoValue: true}}
+		if err := t.From.ReadKeys(ctx, t.At, locks, txn.KeyOptions{}); err != nil {
+			return nil, err
+		}
+		before := t.Meta().Seq
+		c, err := conflictSearch{w, i, t.AtNewest()}.atOneTime(search)
+		if c == nil || err != nil {
+			return nil, err
+		}
+		rows := slices.DeleteFunc([][]byte{c.other.key, c.checked.key}, func(key []byte) bool {
+			return key == nil || slices.ContainsFunc(awaited, func(a []byte) bool { return bytes.Equal(a, key) })
+		})
+		if len(rows) == 0 {
+			return c, nil
+		}
+		if err := cmp.Or(t.UnlockSince(ctx, before), t.UnlockReads(ctx, locks)); err != nil {
+			return nil, err
+		}
+		// A read with reserveKey waits only for writers. It locks the key only if the row has gone.
+		wait, newest := []txn.Read{{Key: rows[0], Lock: reserveKey}}, t.AtNewest()
+		if err := newest.From.ReadKeys(ctx, newest.At, wait, txn.KeyOptions{}); err != nil {
+			return nil, err
+		}
+		if err := t.UnlockReads(ctx, wait); err != nil {
+			return nil, err
+		}
+		awaited = append(awaited, rows[0])
+	}
+}
+
+// searchAround searches for another row that conflicts with the values of a row.
+func (q *constraintQueue) searchAround(s conflictSearch, checked indexedRow, values []types.Datum) (*clash, error) {
+	metQueued := false
+	ignored := func(key []byte) bool {
+		queued := q.queuedFor(key) > 0
+		metQueued = metQueued || queued
+		return queued || bytes.Equal(key, checked.entry)
+	}
+	c, err := s.conflicting(values, ignored)
+	// A queued neighbour may hide a conflict. Its own check would fail, but a trigger could remove both rows before.
+	if c == nil && err == nil && metQueued && len(q.r.events) > 0 {
+		c, err = s.overlapping(values, ignored)
+	}
+	if c != nil {
+		c.checked = checked
+	}
+	return c, err
+}
+
+// searchSuccessor runs for a row that has gone before its check. A search for overlaps ends at the neighbours of a range, so the row
+// may have hidden its two neighbours from each other. The check therefore passes to one of them.
+func (q *constraintQueue) searchSuccessor(s conflictSearch, entry []byte, values []types.Datum) (*clash, error) {
+	spans, err := s.w.codec.ExclusionSpans(s.of(), values)
+	at := slices.IndexFunc(spans, func(s rowenc.ExclusionSpan) bool { return s.First })
+	if at < 0 || err != nil {
+		return nil, err
+	}
+	spans[at].Start = entry
+	var c *clash
+	queued := func(key []byte) bool { return q.queuedFor(key) > 0 }
+	err = s.eachRow(spans[at], queued, func(next indexedRow) (more bool, err error) {
+		if values, err = s.w.keyValues(s.index, next.row, nil); err == nil {
+			c, err = q.searchAround(s, next, values)
+		}
+		return false, err
+	})
+	return c, err
+}
+
+// conflictSearch reads the index of an exclusion constraint. Its user must hold the lock on the key of ExclusionLock.
+type conflictSearch struct {
+	w     *writer
+	index int
+	t     run.Txn
+}
+
+func (s conflictSearch) of() *catalog.Index { return &s.w.t.Indexes[s.index] }
+
+// atOneTime repeats a search until all its reads have had one timestamp, so that the entries match the rows. An uncertain read moves
+// the timestamp.
+func (s conflictSearch) atOneTime(search func(conflictSearch) (*clash, error)) (*clash, error) {
+	for {
+		ts := s.t.ReadTimestamp()
+		if c, err := search(s); err != nil || s.t.ReadTimestamp() == ts {
+			return c, err
+		}
+	}
+}
+
+// eachRow calls fn for the entries in a span that are not ignored, until fn returns false. The rows have the values that the index uses.
+//
+// At SERIALIZABLE, it locks the entries and the rows. A writer locks only its row, and changes the entries when it commits. So before
+// eachRow waits for a row, it releases the entries that it has locked. It repeats the search after the wait.
+func (s conflictSearch) eachRow(span rowenc.ExclusionSpan, ignored func(key []byte) bool, fn func(indexedRow) (more bool, err error)) error {
+	w, t, x := s.w, s.t, s.of()
+	var entryLock, rowLock txn.Locking
+	if t.Isolation() == kv.Serializable {
+		entryLock, rowLock = txn.ForUpdate, txn.Locking{Strength: kv.LockKeyShare, Wait: kv.WaitError}
+	}
 	for {
 		var locked []byte
 		before := t.Meta().Seq
-		err := w.r.eachInSpan(t.View, span, txn.ForUpdate, func(key, value []byte) (bool, error) {
+		err := w.r.eachInSpan(t.View, span, entryLock, func(key, value []byte) (bool, error) {
 			if ignored(key) {
 				return true, nil
 			}
@@ -163,8 +242,8 @@ func (w *writer) eachRow(x *catalog.Index, span rowenc.ExclusionSpan, ignored fu
 			if err != nil {
 				return false, err
 			}
-			stored, ok, err := t.Get(w.r.Ctx, rowKey, txn.Locking{Strength: kv.LockKeyShare, Wait: kv.WaitError})
-			if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken {
+			stored, ok, err := t.Get(w.r.Ctx, rowKey, rowLock)
+			if _, taken := errors.AsType[*kv.LockNotAvailableError](err); taken && rowLock.Wait == kv.WaitError {
 				locked = rowKey
 				return false, nil
 			} else if !ok || err != nil {
@@ -174,7 +253,7 @@ func (w *writer) eachRow(x *catalog.Index, span rowenc.ExclusionSpan, ignored fu
 			if err := w.r.DecodeKeys(w.t, row, rowKey, bytes.Clone(stored), x.Uses); err != nil {
 				return false, err
 			}
-			return fn(key, row)
+			return fn(indexedRow{key, rowKey, row})
 		})
 		if locked == nil || err != nil {
 			return err
@@ -188,50 +267,50 @@ func (w *writer) eachRow(x *catalog.Index, span rowenc.ExclusionSpan, ignored fu
 	}
 }
 
-// conflicting returns a row that conflicts with the given values, or nil if there is none. It skips the entries whose keys are ignored.
-// The caller must hold the lock on the key of ExclusionLock.
-func (w *writer) conflicting(i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
-	spans, err := w.codec.ExclusionSpans(&w.t.Indexes[i], values)
+// conflicting returns a conflict with the given values, or nil if there is none. It skips the entries whose keys are ignored.
+func (s conflictSearch) conflicting(values []types.Datum, ignored func(key []byte) bool) (*clash, error) {
+	spans, err := s.w.codec.ExclusionSpans(s.of(), values)
 	if err != nil {
 		return nil, err
 	}
-	return w.conflictIn(spans, i, values, ignored)
+	return s.conflictIn(spans, values, ignored)
 }
 
 // overlapping is like conflicting, but searches rowenc.Codec.OverlapSpans. Most of them are empty, which one round trip shows.
-func (w *writer) overlapping(i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
-	spans, err := w.codec.OverlapSpans(w.r.Eval.Settings.MeterOrNil(), &w.t.Indexes[i], values)
+func (s conflictSearch) overlapping(values []types.Datum, ignored func(key []byte) bool) (*clash, error) {
+	r := s.w.r
+	spans, err := s.w.codec.OverlapSpans(r.Eval.Settings.MeterOrNil(), s.of(), values)
 	if len(spans) == 0 || err != nil {
 		return nil, err
 	}
 	counts := make([]int, len(spans))
-	done, _, err := w.r.WithWrites().ScanMany(w.r.Ctx, spans, txn.ScanOptions{MaxBytes: txn.DefaultPageBytes}, new(kv.Rows), counts)
+	done, _, err := s.t.ScanMany(r.Ctx, spans, txn.ScanOptions{MaxBytes: txn.DefaultPageBytes}, new(kv.Rows), counts)
 	if err != nil {
 		return nil, err
 	}
 	var filled []rowenc.ExclusionSpan
-	for j, s := range spans {
+	for j, span := range spans {
 		if counts[j] > 0 || j >= done {
-			filled = append(filled, rowenc.ExclusionSpan{Start: s.Start, End: s.End})
+			filled = append(filled, rowenc.ExclusionSpan{Start: span.Start, End: span.End})
 		}
 	}
-	return w.conflictIn(filled, i, values, ignored)
+	return s.conflictIn(filled, values, ignored)
 }
 
-// conflictIn returns the first row in some spans of index i that conflicts with the values.
-func (w *writer) conflictIn(spans []rowenc.ExclusionSpan, i int, values []types.Datum, ignored func(key []byte) bool) (types.Row, error) {
+// conflictIn returns the first conflict with the values in some spans of the index.
+func (s conflictSearch) conflictIn(spans []rowenc.ExclusionSpan, values []types.Datum, ignored func(key []byte) bool) (*clash, error) {
 	for _, span := range spans {
-		var found types.Row
-		err := w.eachRow(&w.t.Indexes[i], span, ignored, func(_ []byte, row types.Row) (more bool, err error) {
-			other, err := w.keyValues(i, row, nil)
+		var found *clash
+		err := s.eachRow(span, ignored, func(other indexedRow) (more bool, err error) {
+			theirs, err := s.w.keyValues(s.index, other.row, nil)
 			if err != nil {
 				return false, err
 			}
-			conflict, err := w.plan.Exclusions[i].Conflict(w.r.Eval, values, other)
-			if conflict {
-				found = row
+			conflicts, err := s.w.plan.Exclusions[s.index].Conflict(s.w.r.Eval, values, theirs)
+			if conflicts {
+				found = &clash{other: other}
 			}
-			return !conflict, err
+			return !conflicts, err
 		})
 		if found != nil || err != nil {
 			return found, err

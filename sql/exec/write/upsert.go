@@ -323,11 +323,15 @@ func (to upsertTarget) excluded(row types.Row) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if _, _, err := to.w.r.WithWrites().Get(to.w.r.Ctx, key, txn.ForUpdate); err != nil {
-			return false, err
+		c, err := to.w.findConflict(i, key, func(s conflictSearch) (*clash, error) {
+			return s.conflicting(values, func([]byte) bool { return false })
+		})
+		if t := to.w.r.WithWrites(); c != nil && t.Isolation() != kv.ReadCommitted {
+			// As in PostgreSQL, the statement fails if its snapshot does not have the row that makes it skip.
+			_, _, err = t.Get(to.w.r.Ctx, c.other.key, txn.Locking{Strength: kv.LockUpdate, IfAbsent: true})
 		}
-		if other, err := to.w.conflicting(i, values, func([]byte) bool { return false }); other != nil || err != nil {
-			return other != nil, err
+		if c != nil || err != nil {
+			return c != nil, err
 		}
 	}
 	return false, nil
