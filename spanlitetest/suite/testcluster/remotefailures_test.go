@@ -1,0 +1,113 @@
+package testcluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// TestTimeoutAtEachStepOfWrite lets statement_timeout end a single write in each millisecond of its course, with all nodes up. The
+// write either succeeds, or fails with 57014 and has no effect.
+func TestTimeoutAtEachStepOfWrite(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)", map[string]int{"b": 3})
+		c.Net.SetDelay(2*time.Millisecond, 0)
+		id := 0
+		for _, remote := range []string{"off", "always"} {
+			for _, write := range []string{"INSERT INTO a VALUES (%d)", "WITH x AS (INSERT INTO b VALUES (%d)) INSERT INTO a VALUES (%[1]d)"} {
+				outcomes := map[string]bool{}
+				for timeout := 1; timeout <= 40; timeout++ {
+					id++
+					exec(t, s, fmt.Sprintf("SET spanlite.remote_execution = %s; SET statement_timeout = %d", remote, timeout))
+					_, err := s.Exec(t.Context(), fmt.Sprintf(write, id))
+					rows := "1"
+					if err != nil {
+						require.Equal(t, "57014", SQLState(err), "%s, remote_execution = %s, after %d ms: %v", write, remote, timeout, err)
+						rows = "0"
+					}
+					outcomes[rows] = true
+					exec(t, s, "RESET statement_timeout")
+					require.Equal(t, [][]string{{rows}}, exec(t, s, fmt.Sprintf("SELECT count(*) FROM a WHERE id = %d", id)))
+				}
+				require.True(t, outcomes["1"], "the longest timeout must outlast the write")
+			}
+		}
+	})
+}
+
+// TestMovesOfOneRowDoNotDeadlock lets clients of all nodes move the same rows back and forth between two primary keys. Each transaction
+// changes one row, so it has no reason to wait in a cycle.
+func TestMovesOfOneRowDoNotDeadlock(t *testing.T) {
+	const clients, rounds = 6, 12
+	for _, find := range []string{"name = %d", "abs(id) = %d"} {
+		Simulate(t, func(t *testing.T) {
+			c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY, name int UNIQUE, moves int); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0)", nil)
+			c.Net.SetDelay(time.Millisecond, time.Millisecond)
+			var g errgroup.Group
+			for client := range clients {
+				mover := connect(t, c, 1+client%3)
+				exec(t, mover, "SET default_transaction_isolation = 'read committed'")
+				g.Go(func() error {
+					for round := range rounds {
+						move := fmt.Sprintf("UPDATE t SET id = -id, moves = moves + 1 WHERE "+find, 1+round%2)
+						for _, text := range []string{"BEGIN", move, "COMMIT", move} {
+							if _, err := mover.Exec(t.Context(), text); err != nil {
+								return fmt.Errorf("%s: %w", text, err)
+							}
+						}
+					}
+					return nil
+				})
+			}
+			require.NoError(t, g.Wait())
+			require.Equal(t, [][]string{{fmt.Sprint(2 * clients * rounds)}}, exec(t, s, "SELECT sum(moves) FROM t"))
+		})
+	}
+}
+
+// TestAuditOfCaughtRefusal checks that the audit log names the client and its statement if a function catches a refusal on another node.
+func TestAuditOfCaughtRefusal(t *testing.T) {
+	dir := t.TempDir()
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Config: func(node int, cfg *server.Config) { cfg.AuditLog = filepath.Join(dir, fmt.Sprint(node)) }})
+		s := connect(t, c, 1)
+		exec(t, s, `CREATE TABLE t AS SELECT 1 AS id; CREATE TABLE secret (); CREATE ROLE eve; GRANT SELECT ON t TO eve;
+			CREATE FUNCTION peek() RETURNS bool LANGUAGE plpgsql AS $$
+				BEGIN PERFORM FROM secret; RETURN true; EXCEPTION WHEN insufficient_privilege THEN RETURN false; END $$`)
+		replicated(t, c, 1)
+		moveLease(t, c, splitBefore(t, c, "t"), 2)
+		pid := exec(t, s, "SELECT pg_backend_pid() FROM t")[0][0]
+		exec(t, s, "SET ROLE eve; SET spanlite.remote_execution = always")
+		const query = "SELECT peek() FROM t"
+		require.Equal(t, [][]string{{"f"}}, exec(t, s, query))
+		exec(t, s, "RESET ROLE; DROP TABLE secret") // a commit waits for the audit log
+
+		var refusals []string
+		for node := 1; node <= 3; node++ {
+			text, err := os.ReadFile(filepath.Join(dir, fmt.Sprint(node)))
+			require.NoError(t, err)
+			for line := range strings.Lines(string(text)) {
+				var l struct {
+					Msg, User, Client, Statement string
+					PID                          uint32
+				}
+				require.NoError(t, json.Unmarshal([]byte(line), &l))
+				if l.Msg == "statement refused" {
+					require.NotEmpty(t, l.Client)
+					refusals = append(refusals, fmt.Sprintf("n%d %s %d %s", node, l.User, l.PID, l.Statement))
+				}
+			}
+		}
+		require.Equal(t, []string{"n1 eve " + pid + " " + query}, refusals)
+	})
+}
