@@ -5,6 +5,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -91,6 +92,25 @@ func TestLargeLists(t *testing.T) {
 	// A column that depends on the primary key becomes one more key.
 	c.must(ctx, "create table keyed (a int primary key, b int)")
 	c.must(ctx, "select b from keyed group by a, rollup(("+strings.Join(sums[:1663], ", ")+"))")
+}
+
+// TestLongRecursiveWith cancels the ordering of a WITH RECURSIVE list. Its work grows with the square of the length, and takes minutes here.
+func TestLongRecursiveWith(t *testing.T) {
+	const queries = 100_000
+	var text strings.Builder
+	text.WriteString("with recursive")
+	for i := range queries {
+		fmt.Fprintf(&text, " a%d as (table a%d),", i, i+1)
+	}
+	fmt.Fprintf(&text, " a%d as (select) select", queries)
+	ctx := t.Context()
+	cfg := inMemory()
+	cfg.SQLMemoryBytes = 1 << 30
+	c := connectTo(t, ctx, startNode(t, cfg))
+	c.must(ctx, "set statement_timeout = '2s'") // the parser needs less
+	began := time.Now()
+	require.Equal(t, "57014", code(c.exec(ctx, text.String())))
+	require.Less(t, time.Since(began), 20*time.Second)
 }
 
 // TestNestedDomains cancels the check of a domain whose work doubles with each level.

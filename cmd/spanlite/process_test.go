@@ -269,3 +269,24 @@ func TestShellFindsPasswordOfOtherRole(t *testing.T) {
 		require.Contains(t, out, `as user "o'b c"`)
 	}
 }
+
+// TestRestoreNamesWhatItLacks restores a cluster that has a schedule, a change feed and a slot.
+func TestRestoreNamesWhatItLacks(t *testing.T) {
+	v, location := newVictim(t), t.TempDir()
+	restore := func() string {
+		v.must(t, v.root, "BACKUP INTO '"+location+"'")
+		return succeed(t, nil, "restore", location, "--store="+filepath.Join(t.TempDir(), "store"))
+	}
+	out := restore()
+	for _, kind := range []string{"schedules of backups", "change feeds", "replication slots", "the key for secrets", "prepared transactions"} {
+		require.Contains(t, out, kind)
+	}
+	require.NotContains(t, out, "the old cluster had")
+
+	v.must(t, v.root, "SELECT pg_create_logical_replication_slot('reader', 'pgoutput')")
+	v.must(t, v.root, "CREATE CHANGEFEED FOR diary INTO '"+t.TempDir()+"'")
+	v.must(t, v.root, "CREATE SCHEDULE \"night\x1bly\" FOR BACKUP INTO '"+t.TempDir()+"' RECURRING '@yearly'")
+	out = restore()
+	require.Regexp(t, `the old cluster had:\n  changefeed .*diary.*\n  schedule .*night\\x1bly.*\n  replication slot reader\n$`, out)
+	require.NotContains(t, out, "\x1b", "a name must not control the terminal")
+}

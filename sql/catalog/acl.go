@@ -132,6 +132,15 @@ func (rs Rights) Privileges(role ID, d Descriptor) (have, grantable uint32) {
 		}
 		return have | rs.everywhere(role, KindTable)&PrivMaintain, 0
 	}
+	if c, ok := rs.objects.(*Collection); ok && kind == KindSchema && h.ID == c.Path.TempSchema {
+		// Each role may use the temporary schema of its session. The database says who may create objects in it.
+		if db := c.CurrentDatabase(); db != nil {
+			if onDatabase, _ := rs.Privileges(role, db); onDatabase&PrivTemporary != 0 {
+				return all, 0
+			}
+		}
+		return PrivUsage, 0
+	}
 	if h.HasOwnGrants() {
 		have, grantable = rs.granted(role, h.Grants, 0)
 	} else {

@@ -16,6 +16,7 @@ import (
 //	-- @direct why               the next query differs in one of the other ways (ways_test.go), so it runs in none
 //	-- @optimized why            the next statement depends on its plan, so it uses the fast paths in all runs
 //	-- @local why                the next query has one answer only on a single node, so it does not run in a cluster
+//	-- @permanent why            the next statement differs if the tables are made temporary (states_test.go)
 //	-- @separate why             PostgreSQL runs the whole file once for each variant (files_test.go), because its answers depend
 //	                             on the protocol, or because the repetition of a query changes later answers
 //
@@ -35,6 +36,8 @@ type statement struct {
 	optimized bool
 	// local means that the statement does not run in a cluster.
 	local bool
+	// permanent means that the answer is not compared if the tables are made temporary.
+	permanent bool
 }
 
 var placeholder = regexp.MustCompile(`\{([a-z_]+[0-9]*)(?:\.[0-9])?\}`)
@@ -54,7 +57,7 @@ func parseStatements(path, content string) ([]statement, error) {
 	lists := map[string][]string{}
 	var sql []string
 	var differs string
-	var direct, optimized, local bool
+	var direct, optimized, local, permanent bool
 	start, template := 0, 0
 	for i, line := range strings.Split(content, "\n") {
 		if directive, ok := strings.CutPrefix(line, "-- @"); ok && len(sql) == 0 {
@@ -75,6 +78,8 @@ func parseStatements(path, content string) ([]statement, error) {
 			case "separate": // TestFiles looks for it
 			case "local":
 				local = true
+			case "permanent":
+				permanent = true
 			default:
 				return nil, fmt.Errorf("%s:%d: unknown directive @%s", path, i+1, word)
 			}
@@ -95,9 +100,9 @@ func parseStatements(path, content string) ([]statement, error) {
 		text = strings.TrimSuffix(strings.TrimRight(text, " \t"), ";")
 		template++
 		for _, s := range expand(text, lists) {
-			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct, optimized: optimized, local: local})
+			out = append(out, statement{line: start, sql: s, template: template, differs: differs, direct: direct, optimized: optimized, local: local, permanent: permanent})
 		}
-		sql, differs, direct, optimized, local = nil, "", false, false, false
+		sql, differs, direct, optimized, local, permanent = nil, "", false, false, false, false
 	}
 	if len(sql) > 0 {
 		return nil, fmt.Errorf("%s:%d: statement without an end", path, start)

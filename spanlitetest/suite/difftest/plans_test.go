@@ -35,8 +35,11 @@ func TestPlans(t *testing.T) {
 	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
 		name := fmt.Sprint("plans_", seed)
 		p := newPair(t, name)
-		c := &planChecker{t: t, pair: p, role: name}
+		c := &planChecker{t: t, pair: p, role: name, states: newGenerator(^seed), errors: map[string]bool{}}
 		c.planGenerator = &planGenerator{planSchema: newPlanSchema(newGenerator(seed), c.role)}
+		if c.states.chance(30) {
+			c.widen(c.states)
+		}
 		c.createSchema(name, seed%3 == 0)
 		statements, done := planStatements, 0
 		if soak.Long() {
@@ -62,6 +65,10 @@ type planChecker struct {
 	// judge is a connection to Spanlite that sees the copy with the permitted rows. It is nil if the tables are temporary, like stranger.
 	judge, stranger *client
 	reports         int
+	// states chooses the surroundings of the statements.
+	states *generator
+	// errors has the errors that were reported. Their repetitions must not end the round, because they would hide other faults.
+	errors map[string]bool
 }
 
 func (c *planChecker) must(on *client, statements ...string) {
@@ -99,11 +106,13 @@ type planVariant struct {
 	fitted bool
 	// second lets the stranger run the statement first.
 	second bool
+	// late runs the statement after a query, so that its transaction is already open.
+	late bool
 }
 
 // variant returns random settings of the optimizer and the executor.
 func (c *planChecker) variant() planVariant {
-	v := planVariant{prepared: c.chance(40), fitted: c.chance(60), cursor: c.chance(10), second: c.chance(20)}
+	v := planVariant{prepared: c.chance(40), fitted: c.chance(60), cursor: c.chance(10), second: c.chance(20), late: c.states.chance(50)}
 	set := func(percent int, setting string) {
 		if c.chance(percent) {
 			v.settings = append(v.settings, "set local "+setting)
@@ -137,6 +146,9 @@ func (c *planChecker) script(s planStatement, v planVariant) []string {
 	out := append([]string{"begin"}, v.settings...)
 	if c.restricted {
 		out = append(out, "set local role "+c.role)
+	}
+	if v.late {
+		out = append(out, "select")
 	}
 	var values []string
 	sql := planConstant.ReplaceAllStringFunc(s.sql, func(constant string) string {
@@ -185,6 +197,8 @@ func (c *planChecker) outcome(on *client, s planStatement, script []string) (lin
 func (c *planChecker) check(s planStatement) {
 	// The variants do not depend on the answers, so a seed gives the same statements before and after a repair.
 	variants := make([]planVariant, planVariants)
+	variants[0] = planVariant{second: c.states.chance(50), late: c.states.chance(50)}
+	strange := c.states.chance(30)
 	for i := range variants[1:] {
 		variants[i+1] = c.variant()
 	}
@@ -201,7 +215,11 @@ func (c *planChecker) check(s planStatement) {
 	for _, v := range variants {
 		script := c.script(s, v)
 		if v.second && c.stranger != nil {
-			_, _ = c.outcome(c.stranger, s, script) // only its plan matters
+			own := script
+			if strange {
+				own = slices.Insert(slices.Clone(script), 1, strangerSettings)
+			}
+			_, _ = c.outcome(c.stranger, s, own) // only its plan matters
 		}
 		got, err := c.outcome(c.spanlite, s, script)
 		if err != nil && strings.Contains(err.Error(), `order by collation "folded" is not supported`) {
@@ -221,6 +239,12 @@ func (c *planChecker) check(s planStatement) {
 }
 
 func (c *planChecker) report(what string, script, want, got []string, err error) {
+	if err != nil {
+		if c.errors[err.Error()] {
+			return
+		}
+		c.errors[err.Error()] = true
+	}
 	c.reports++
 	explain := slices.Clone(script)
 	last := len(explain) - 1

@@ -164,6 +164,18 @@ func (s *planSchema) plainTable(name string, rows int) {
 	s.relations = append(s.relations, planRelation{name, rows, true, key})
 }
 
+// widen gives one row of a small table several values of up to 5 MB, which is more than a page of a scan. The digest of the table
+// reads them after each change.
+func (s *planSchema) widen(g *generator) {
+	var columns, values []string
+	for i := range 3 {
+		columns = append(columns, fmt.Sprintf("add wide%d text", i))
+		values = append(values, fmt.Sprintf("wide%[1]d = repeat('%[1]d', %s)", i, g.pick("3000", "700000", "3000000", "5000000")))
+	}
+	s.do("alter table t3 %s", commas(columns))
+	s.do("update t3 set %s where id = %d", commas(values), 1+g.r.IntN(20))
+}
+
 // partitioned creates a table whose partitions differ in size, in the order of their columns, and in their indexes.
 func (s *planSchema) partitioned(name string, rows int) {
 	ranges := []string{"for values from (minvalue) to (4)", "for values from (4) to (15)", "for values from (15) to (maxvalue)"}

@@ -19,8 +19,6 @@ var (
 	createsTable = regexp.MustCompile(`(?i)\bcreate (unlogged )?table (if not exists )?(\w+)(\s|\(|$)`)
 	// temporarySchema matches the schemas of temporary objects, whose numbers differ between the servers.
 	temporarySchema = regexp.MustCompile(`\bpg_(toast_)?temp_\d+`)
-	// needsPermanent matches the files that are about something which temporary tables do not have, or about where a table is.
-	needsPermanent = regexp.MustCompile(`(?i)\b(publication|replication_slot|prepare transaction|pg_temp|temp|temporary)\b`)
 )
 
 // asTemporary makes the tables temporary that a statement creates without a schema.
@@ -66,7 +64,7 @@ func TestTemporaryFiles(t *testing.T) {
 		for _, s := range statements {
 			all.WriteString(s.sql + ";\n")
 		}
-		if createsTable.MatchString(all.String()) && !needsPermanent.MatchString(all.String()) {
+		if createsTable.MatchString(all.String()) {
 			files = append(files, file{path, statements})
 		}
 	}
@@ -81,7 +79,7 @@ func TestTemporaryFiles(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), statementTimeout)
 			s.sql = asTemporary(s.sql)
 			want, got := p.postgres.run(ctx, s.sql, how), p.spanlite.run(ctx, s.sql, how)
-			if cancel(); s.differs == "" {
+			if cancel(); s.differs == "" && !s.permanent {
 				run.note(t, f.path, s, compare(s.sql, withoutSchemaNumbers(want), withoutSchemaNumbers(got)))
 			}
 		}
@@ -106,16 +104,19 @@ func withoutSchemaNumbers(a answer) answer {
 }
 
 // strangerSettings differ from the defaults in all that a plan could wrongly keep from the session that has made it.
-const strangerSettings = "set timezone = 'Asia/Kathmandu'; set datestyle = 'German, DMY'; set intervalstyle = iso_8601; set extra_float_digits = -5; " +
-	"set bytea_output = escape; set default_text_search_config = simple; set lock_timeout = 10"
+const strangerSettings = "set local timezone = 'Asia/Kathmandu'; set local datestyle = 'German, DMY'; set local intervalstyle = iso_8601; " +
+	"set local extra_float_digits = -5; set local bytea_output = escape; set local default_text_search_config = simple"
 
-// stranger is a second session on Spanlite. It runs each query just before the session under test, under other settings and another role.
-// That session then finds the stranger's plan in the cache of the node, wherever the node takes the plans for equal.
+// stranger is a second session on Spanlite. It runs each query just before the session under test, which then finds the stranger's plan
+// in the cache of the node, wherever the node takes the plans for equal.
+//
+// The role and most of strangerSettings are in the key of the cache, so they would hide any other difference. So the stranger also runs
+// queries with only the settings of the application changed.
 type stranger struct{ *client }
 
 func newStranger(t *testing.T, beside *client) stranger {
 	s := stranger{connect(t, beside.cfg.Copy())}
-	require.NoError(t, s.run(t.Context(), strangerSettings, simple).err)
+	require.NoError(t, s.run(t.Context(), "set lock_timeout = 10", simple).err)
 	return s
 }
 
@@ -132,8 +133,10 @@ func (s stranger) precede(ctx context.Context, sql string, how protocol) {
 		s.run(ctx, "set "+m[1]+" = '2'", simple)
 	}
 	if repeatable.MatchString(sql) && !disturbs.MatchString(sql) {
-		s.run(ctx, "begin read only; set local role pg_read_all_data", simple)
-		s.run(ctx, sql, how)
-		s.run(ctx, "rollback", simple)
+		for _, first := range []string{strangerSettings + "; set local role pg_read_all_data", "select"} {
+			s.run(ctx, "begin read only; "+first, simple)
+			s.run(ctx, sql, how)
+			s.run(ctx, "rollback", simple)
+		}
 	}
 }

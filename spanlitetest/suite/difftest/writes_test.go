@@ -101,6 +101,8 @@ type writeServer struct {
 	// temporary makes all tables temporary. stranger may be nil.
 	temporary bool
 	stranger  *client
+	// preceded counts the statements of the stranger.
+	preceded int
 }
 
 // must runs statements, and returns the rows of the last one.
@@ -164,7 +166,8 @@ func (w *writeServer) effects(f writeForm, how protocol, inBlock bool) (lines []
 	w.must(f.setUp)
 	defer w.must(f.tearDown)
 	if w.stranger != nil && inBlock && f.copyData == "" && !strings.Contains(f.setUp, "serial") { // a rollback keeps the numbers of a sequence
-		w.stranger.run(w.t.Context(), "begin; set local search_path = w", simple)
+		w.stranger.run(w.t.Context(), "begin; set local search_path = w; "+[]string{strangerSettings, "select"}[w.preceded%2], simple)
+		w.preceded++
 		w.stranger.run(w.t.Context(), f.statements[0], how)
 		w.stranger.run(w.t.Context(), "rollback", simple)
 	}

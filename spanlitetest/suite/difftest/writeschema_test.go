@@ -14,10 +14,13 @@ type writeSchema struct {
 	partitioned bool
 	// referenced is set if child has a foreign key to t.
 	referenced bool
+	// stored is set if t has the stored generated column g.
+	stored bool
 }
 
 const (
 	writeColumns = "id, code, a, b"
+	generated    = "a * 2 + id"
 	// writeRows fills the tables before each statement. No change selects row 6.
 	writeRows = `insert into t (` + writeColumns + `) select i, i, 10, i % 2 from generate_series(1, 6) i;
 insert into child values (1, 2), (2, 2), (3, 4)`
@@ -55,7 +58,8 @@ func (s *writeSchema) maybe(percent int, text string) string {
 func (s *writeSchema) addTables() {
 	columns := []string{"id int not null", "code int", "a int" + s.maybe(30, " not null"), "b int default 7"}
 	if s.chance(40) {
-		columns = append(columns, "g int generated always as (a * 2 + id) "+s.pick("stored", "stored", "virtual"))
+		kind := s.pick("stored", "stored", "virtual")
+		columns, s.stored = append(columns, "g int generated always as ("+generated+") "+kind), kind == "stored"
 	}
 	columns = append(columns, "note text default repeat('n', "+s.pick("1", "30", "30")+")") // TestMain makes the longer one external
 	shuffled := func() string {
@@ -138,8 +142,9 @@ func (s *writeSchema) addRowTrigger() {
 	}
 	skips := "coalesce(old.id, new.id) % 2 = 0"
 	if s.partitioned && s.referenced {
-		// PostgreSQL breaks the foreign key if a trigger skips the insert of a moved row. TestSkippedInsertOfMovedRow has this case.
-		skips += " and tg_op <> 'INSERT'"
+		// PostgreSQL breaks the foreign key if a trigger skips the insert of a moved row that has children. The codes identify these rows
+		// after a move. TestSkippedInsertOfMovedRow has this case.
+		skips += " and (tg_op <> 'INSERT' or new.code % 20 not in (2, 4))"
 	}
 	body := s.maybe(60, s.pick(
 		"new.a = new.a + 1;",
@@ -165,8 +170,8 @@ func (s *writeSchema) addStatementTrigger() {
 	}
 	if event != "delete" {
 		row := "n"
-		if s.partitioned { // PostgreSQL may omit the generated columns of a routed row
-			row = "row(" + writeColumns + ")"
+		if s.partitioned && s.stored { // PostgreSQL may omit the stored column of a routed row, so it computes the right value here
+			row = "row(" + writeColumns + ", note, case when current_setting('spanlite.fast_paths', true) is null then " + generated + " else g end)"
 		}
 		tables, shown = tables+" new table n", shown+", array(select "+row+"::text from n order by 1)"
 	}

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -21,9 +20,6 @@ import (
 // metamorphicFiles is the number of files in a round.
 const metamorphicFiles = 4
 
-// largeSeries finds the files whose tables have thousands of rows. A round trip for each row would exceed fileTimeout.
-var largeSeries = regexp.MustCompile(`generate_series\(\d+, *\d{4,}\)`)
-
 // TestMetamorphic runs the files on three nodes. Meanwhile, ranges are split at random keys, and leases move. Each connection uses
 // a random node, with random page sizes, memory limits, pushdown and join methods. The answers must be the same as on a single
 // node. Files with several connections are skipped.
@@ -35,14 +31,10 @@ func TestMetamorphic(t *testing.T) {
 	require.NoError(t, err)
 	var paths []string
 	shown := map[string]bool{} // files that print plans
-	pageBytesMin := map[string]int{}
 	for _, path := range all {
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
 		shown[path] = strings.Contains(string(text), "explain")
-		if largeSeries.Match(text) {
-			pageBytesMin[path] = 50
-		}
 		// The interaction of several transactions also depends on leases and clocks. TestIsolationCluster covers it.
 		if !strings.Contains(string(text), "\nconnection ") {
 			paths = append(paths, path)
@@ -66,7 +58,7 @@ func TestMetamorphic(t *testing.T) {
 				return cfg
 			}
 			settings := fmt.Sprintf("set spanlite.push_down = %t; set spanlite.scan_page_size = %d; set work_mem = %d",
-				rng.IntN(4) > 0, max([]int{1, 50, 500, 65536}[rng.IntN(4)], pageBytesMin[path]), []int{64, 256, 4096, 65536}[rng.IntN(4)])
+				rng.IntN(4) > 0, []int{1, 50, 500, 65536}[rng.IntN(4)], []int{64, 256, 4096, 65536}[rng.IntN(4)])
 			settings += fmt.Sprintf("; set debug_parallel_query = %s", []string{"off", "on"}[rng.IntN(2)])
 			joins, rules := rng.IntN(4), rule.Set(rng.Uint64()&rng.Uint64())
 			if !shown[path] {

@@ -6,6 +6,7 @@
 //	-soak.time=10m                  fresh seeds until the time is up
 //	-soak.seed=123                  this seed only, to repeat a finding
 //	-soak.seed=123 -soak.time=10m   the seeds from 123 on
+//	-soak.seed=123 -soak.rounds=50  the seeds 123 to 172, whatever fails; a test of files then passes once over 50 files
 //
 // Tests that measure something have one size instead, such as a number of ranges. The flag -soak.size sets it.
 //
@@ -24,6 +25,7 @@ import (
 var (
 	duration  = flag.Duration("soak.time", 0, "run rounds with fresh seeds for this long")
 	firstSeed = flag.Uint64("soak.seed", 0, "run the round with this seed")
+	rounds    = flag.Uint64("soak.rounds", 1, "with -soak.seed, run this many consecutive seeds")
 	size      = flag.Int("soak.size", 0, "the size of a measurement; the comment of the test has its unit")
 )
 
@@ -50,7 +52,9 @@ func Rounds(t *testing.T, n int, round func(t *testing.T, seed uint64)) {
 			}
 		}
 	case *firstSeed != 0:
-		run(*firstSeed)
+		for i := range *rounds {
+			run(*firstSeed + i)
+		}
 	case n == 0:
 		t.Skip("runs only in make soak")
 	default:

@@ -116,12 +116,37 @@ func (d *Dropper) describe(p Part) string {
 func (d *Dropper) Reasons() (details, because []string) {
 	for _, p := range slices.Backward(d.Parts) {
 		reported := p.Kind == WholeObject || !d.Seen[PartKey{ID: p.Obj.Head().ID}]
-		if !p.Silent && reported { // a part is removed without a message if its object is removed
+		if !p.Silent && reported && !d.goesWithColumn(p) { // a part is removed without a message if its object is removed
 			details = append(details, d.describe(p)+" depends on "+p.On)
 			because = append(because, "drop cascades to "+d.describe(p))
 		}
 	}
 	return details, because
+}
+
+// goesWithColumn reports whether a part of a table belongs to a column that is removed too.
+func (d *Dropper) goesWithColumn(p Part) bool {
+	t, ok := p.Obj.(*catalog.Table)
+	return ok && slices.ContainsFunc(t.Columns, func(c catalog.Column) bool {
+		if !d.Seen[PartKey{ColumnPart, t.ID, c.Num}] {
+			return false
+		}
+		uses := func(e catalog.Expr) bool { return slices.Contains(e.Columns, c.Num) }
+		switch p.Kind {
+		case DefaultPart:
+			return p.Column == c.Num
+		case CheckPart:
+			return slices.ContainsFunc(t.Checks, func(k catalog.Check) bool { return k.OID == p.ID && uses(k.Expr) })
+		case IndexPart:
+			return t.IndexByOID(p.ID).Uses(c.Num)
+		case ForeignKeyPart:
+			return slices.Contains(t.ForeignKeyByOID(p.ID).Columns, c.Num)
+		case StatisticsPart:
+			s := t.StatisticsByOID(p.ID)
+			return slices.Contains(s.Columns, c.Num) || slices.ContainsFunc(s.Exprs, uses)
+		}
+		return false
+	})
 }
 
 // Run removes everything. Without CASCADE, it returns an error if other objects depend on the targets. name describes the

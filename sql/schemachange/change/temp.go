@@ -41,6 +41,15 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 	}
 	own, _ := x.Catalog.ByID(x.Catalog.Path.TempSchema).(*catalog.Schema)
 	if n.Schema != "" && n.Schema != "pg_temp" && (own == nil || n.Schema != own.Name) {
+		other, err := x.Catalog.Schema(x.Ctx, n.Schema)
+		if e, ok := err.(*sqlstate.Error); ok {
+			return nil, e.At(int(n.Pos))
+		} else if err != nil {
+			return nil, err
+		}
+		if err := x.Require(other, catalog.PrivCreate); err != nil {
+			return nil, err
+		}
 		return nil, sqlstate.New(sqlstate.InvalidTableDefinition, "cannot create temporary relation in non-temporary schema").At(int(n.Pos))
 	}
 	x.Catalog.Temps().UseTempIDs()

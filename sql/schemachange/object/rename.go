@@ -1,6 +1,7 @@
 package object
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -327,6 +328,11 @@ func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
 	}
 	var target catalog.Descriptor
 	if stmt.Kind == ast.ObjectType || stmt.Kind == ast.ObjectDomain {
+		if rel := relationOfRowType(x, name); rel != nil && stmt.Kind == ast.ObjectType && rel.Head().Schema != to.ID { // the schemas come first
+			if err := cmp.Or(x.RequireOwner(rel), x.MayMove(rel.Head().Schema, to)); err != nil {
+				return err
+			}
+		}
 		t, err := datatype.NamedType(x, name, false)
 		if err != nil {
 			return err
@@ -354,6 +360,16 @@ func SetSchema(x *change.Txn, stmt *ast.AlterSchema) error {
 		return err
 	}
 	return moveRelation(x, target, to)
+}
+
+// relationOfRowType returns the relation whose row type has a name, or nil.
+func relationOfRowType(x *change.Txn, name catalog.Name) catalog.Relation {
+	t, _ := x.Catalog.LookupType(x.Ctx, name) // datatype.NamedType reports the error
+	if t == nil || t.IsArray() {
+		return nil
+	}
+	rel, _ := x.Catalog.Owner(catalog.ID(t.OID)).(catalog.Relation)
+	return rel
 }
 
 // moveRelation moves a type, or a relation with its indexes and sequences, to another schema.

@@ -131,14 +131,20 @@ func addPublished(x *change.Txn, p *catalog.Publication, l listed) (err error) {
 	if x.Catalog.Member(p, h.ID) != nil {
 		return sqlstate.New(sqlstate.DuplicateObject, "%s %q is already member of publication %q", kind, h.Name, p.Name)
 	}
-	if why := notPublishable(l.object); why != "" {
-		return sqlstate.New(sqlstate.InvalidParameterValue, "cannot add %s %q to publication", kind, h.Name).WithDetail("%s", why)
-	}
-	if t, ok := l.object.(*catalog.Table); ok {
+	t, _ := l.object.(*catalog.Table)
+	if t != nil {
 		if m.Filter, err = rowFilter(x, p, t, l.Where); err != nil {
 			return err
 		}
-		if m.Columns, err = columnList(x, p, t, l.Columns); err != nil {
+		if l.Columns != nil && t.Partitioned() && !p.ViaRoot {
+			return noColumnList(x, p, t, "for partitioned tables when "+viaRootOption+" is false")
+		}
+	}
+	if why := notPublishable(l.object); why != "" {
+		return sqlstate.New(sqlstate.InvalidParameterValue, "cannot add %s %q to publication", kind, h.Name).WithDetail("%s", why)
+	}
+	if t != nil {
+		if m.Columns, err = columnList(t, l.Columns); err != nil {
 			return err
 		}
 	}
@@ -175,10 +181,7 @@ func notPublishable(d catalog.Descriptor) string {
 }
 
 // columnList returns the numbers of the published columns, or nil if there is no list.
-func columnList(x *change.Txn, p *catalog.Publication, t *catalog.Table, names []ast.Name) (nums []catalog.AttNum, err error) {
-	if names != nil && t.Partitioned() && !p.ViaRoot {
-		return nil, noColumnList(x, p, t, "for partitioned tables when "+viaRootOption+" is false")
-	}
+func columnList(t *catalog.Table, names []ast.Name) (nums []catalog.AttNum, err error) {
 	for _, n := range names {
 		switch c, _, ok := t.ColumnByName(n.Text); {
 		case catalog.SystemColumn(n.Text) != nil:

@@ -670,6 +670,14 @@ func (a *Alteration) errHasDefault(c *catalog.Column) error {
 
 // addIdentity executes ADD GENERATED ... AS IDENTITY.
 func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error {
+	identity := byte('d')
+	if act.Constraint.Always {
+		identity = 'a'
+	}
+	changed := *c // as in PostgreSQL, the errors of the sequence come before those of the column
+	if err := tabledef.AddSerial(a.Txn, a.T, &changed, a.schema, act.Constraint.Sequence, identity); err != nil {
+		return err
+	}
 	if c.RejectsNull() && !c.NotNull {
 		return a.errNotValid(c)
 	}
@@ -682,11 +690,8 @@ func (a *Alteration) addIdentity(c *catalog.Column, act *ast.AlterAction) error 
 	if c.Default != nil || c.Generated != nil {
 		return a.errHasDefault(c)
 	}
-	identity := byte('d')
-	if act.Constraint.Always {
-		identity = 'a'
-	}
-	return tabledef.AddSerial(a.Txn, a.T, c, a.schema, act.Constraint.Sequence, identity)
+	*c = changed
+	return nil
 }
 
 // dropIdentity executes DROP IDENTITY.

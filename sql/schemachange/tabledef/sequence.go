@@ -81,13 +81,13 @@ func sequenceOptions(x *change.Txn, seq *catalog.Sequence, opts []ast.Option, cr
 				return nil, err
 			}
 		case "restart":
-			v := seq.Start
+			restart = &seq.Start // a later option or a default may still change the start
 			if o.Value != nil {
-				if v, err = number(o); err != nil {
+				restart = new(int64)
+				if *restart, err = number(o); err != nil {
 					return nil, err
 				}
 			}
-			restart = &v
 		case "cache":
 			if seq.Cache, err = number(o); err != nil {
 				return nil, err

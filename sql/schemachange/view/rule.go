@@ -213,11 +213,15 @@ func createViewRule(x *change.Txn, stmt *ast.CreateRule, rel catalog.Relation) e
 	if err := x.RequireOwner(rel); err != nil {
 		return err
 	}
-	q, err := bindQuery(x, query, nil, true, true)
+	q, err := bindQuery(x, query, true, true)
 	if err != nil {
 		return err
 	}
-	if err := sameColumns(catalog.Written(rel), q.cols); err != nil {
+	cols, err := q.columns(nil, true)
+	if err != nil {
+		return err
+	}
+	if err := sameColumns(catalog.Written(rel), cols); err != nil {
 		return err
 	}
 	if !stmt.OrReplace {

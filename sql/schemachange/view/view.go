@@ -18,7 +18,7 @@ import (
 
 // boundQuery is the query of a view or of CREATE TABLE AS.
 type boundQuery struct {
-	cols []catalog.Column
+	result []plan.ResultColumn
 	// text is the stored form of the query, and deps are its dependencies.
 	text string
 	deps []catalog.Dependency
@@ -26,9 +26,9 @@ type boundQuery struct {
 	temporary bool
 }
 
-// bindQuery binds a query and returns its result columns as columns of a view or of a table. Only the query of a table can use
-// the caller's parameters. kept says that the query will be stored.
-func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view, kept bool) (*boundQuery, error) {
+// bindQuery binds the query of a view or of a table. Only the query of a table can use the caller's parameters.
+// kept says that the query will be stored.
+func bindQuery(x *change.Txn, q ast.Statement, view, kept bool) (*boundQuery, error) {
 	pc := *x.Session.PlanContext()
 	if !view {
 		pc.ParamTypes, pc.Routine = x.Session.Parameters()
@@ -51,14 +51,24 @@ func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view, kept bool
 	if len(l.Params) > len(pc.ParamTypes) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(l.Params))
 	}
-	if len(names) > len(l.Result) {
+	out := &boundQuery{result: l.Result, text: text, deps: deps}
+	temp := x.Catalog.Path.TempSchema
+	out.temporary = temp != 0 && slices.ContainsFunc(l.Relations, func(r catalog.Relation) bool {
+		// A table that the query only reads through its parent is no dependency.
+		return r.Head().Schema == temp && slices.ContainsFunc(deps, func(d catalog.Dependency) bool { return d.ID == r.Head().ID })
+	})
+	return out, nil
+}
+
+// columns returns the result columns as columns of a view or of a table. names replaces the first names.
+func (q *boundQuery) columns(names []ast.Name, view bool) (cols []catalog.Column, err error) {
+	if len(names) > len(q.result) {
 		if view {
 			return nil, sqlstate.New(sqlstate.SyntaxError, "CREATE VIEW specifies more column names than columns")
 		}
 		return nil, sqlstate.New(sqlstate.SyntaxError, "too many column names were specified")
 	}
-	out := &boundQuery{text: text, deps: deps}
-	for i, r := range l.Result {
+	for i, r := range q.result {
 		c := catalog.Column{Num: catalog.AttNum(i + 1), Name: r.Name, Type: r.T}
 		if i < len(names) {
 			c.Name = names[i].Text
@@ -76,14 +86,9 @@ func bindQuery(x *change.Txn, q ast.Statement, names []ast.Name, view, kept bool
 		if types.OID(r.Collation) != c.Type.CollationOf() {
 			c.Collation = r.Collation
 		}
-		out.cols = append(out.cols, c)
+		cols = append(cols, c)
 	}
-	temp := x.Catalog.Path.TempSchema
-	out.temporary = temp != 0 && slices.ContainsFunc(l.Relations, func(r catalog.Relation) bool {
-		// A table that the query only reads through its parent is no dependency.
-		return r.Head().Schema == temp && slices.ContainsFunc(deps, func(d catalog.Dependency) bool { return d.ID == r.Head().ID })
-	})
-	return out, nil
+	return cols, nil
 }
 
 // checkResultColumns returns an error if a view or table cannot have the columns of a query's result, or if the role may not use
@@ -125,7 +130,11 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 	if stmt.Query.ModifiesData() {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "views must not contain data-modifying statements in WITH")
 	}
-	q, err := bindQuery(x, stmt.Query, stmt.Columns, true, true)
+	q, err := bindQuery(x, stmt.Query, true, true)
+	if err != nil {
+		return err
+	}
+	cols, err := q.columns(stmt.Columns, true)
 	if err != nil {
 		return err
 	}
@@ -137,10 +146,10 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 	if err != nil {
 		return change.WithoutPosition(err)
 	}
-	if err := checkResultColumns(x, q.cols); err != nil {
+	if err := checkResultColumns(x, cols); err != nil {
 		return err
 	}
-	v := &catalog.View{Columns: q.cols, Query: q.text, Options: change.Params(stmt.With), DependsOn: q.deps}
+	v := &catalog.View{Columns: cols, Query: q.text, Options: change.Params(stmt.With), DependsOn: q.deps}
 	if stmt.Check != "" {
 		v.Options = append(v.Options, catalog.Param{Name: "check_option", Value: stmt.Check})
 	}
@@ -166,7 +175,7 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 		if err := x.RequireOwner(old); err != nil {
 			return err
 		}
-		if err := replaceable(x, old, q.cols); err != nil {
+		if err := replaceable(x, old, cols); err != nil {
 			return err
 		}
 		m, err := x.Mutable(old.ID)
@@ -249,23 +258,28 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err != nil {
 		return change.WithoutPosition(err)
 	}
-	if ok, err := x.ClaimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
-		return err
-	}
-	bound, err := bindQuery(x, q, stmt.Columns, false, stmt.Materialized)
+	bound, err := bindQuery(x, q, false, stmt.Materialized)
 	if err != nil {
 		return err
-	}
-	if stmt.Materialized && usesParameters(x, q, bound) {
-		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views may not be defined using bound parameters")
 	}
 	if stmt.Materialized && bound.temporary {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 	}
-	if err := checkResultColumns(x, bound.cols); err != nil {
+	if stmt.Materialized && usesParameters(x, q, bound) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views may not be defined using bound parameters")
+	}
+	// As in PostgreSQL, the query must be valid even if IF NOT EXISTS skips the statement.
+	if ok, err := x.ClaimName(schema.ID, stmt.Name.Name, stmt.IfNotExists); !ok {
 		return err
 	}
-	for _, c := range bound.cols {
+	cols, err := bound.columns(stmt.Columns, false)
+	if err != nil {
+		return err
+	}
+	if err := checkResultColumns(x, cols); err != nil {
+		return err
+	}
+	for _, c := range cols {
 		if catalog.SystemColumn(c.Name) != nil {
 			return sqlstate.New(sqlstate.DuplicateColumn, "column name %q conflicts with a system column name", c.Name)
 		}
@@ -274,7 +288,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err != nil {
 		return err
 	}
-	t.Columns = bound.cols
+	t.Columns = cols
 	if t.Options, err = tabledef.NewTableOptions(x, stmt.With); err != nil {
 		return err
 	}

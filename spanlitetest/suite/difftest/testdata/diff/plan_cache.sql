@@ -50,6 +50,7 @@ execute abc;
 set search_path = path2;
 execute abc;
 create temp table abc (n int);
+-- @permanent if its temporary schema has existed before, PostgreSQL overlooks the new table and keeps the plan
 execute abc;
 drop table pg_temp.abc;
 execute abc;
