@@ -205,11 +205,13 @@ func (b *loggedBank) check(p *process, moment time.Time) int {
 			t.Fatalf("at %s, transaction %d is restored: %v; its log entry is %+v", moment, txn, restored[txn], e)
 		}
 	}
-	var inSource, jobs int
+	// The log has the times of the clients, so it leaves the transactions near the moment open. The source decides them exactly.
+	var inSource []int
+	var jobs int
 	b.c.eventually(patience, "the source", func() error {
-		return b.c.nodes[0].query(fmt.Sprintf("SELECT count(*) FROM history AS OF SYSTEM TIME '%s'", moment.Format(time.RFC3339)), &inSource)
+		return b.c.nodes[0].query(fmt.Sprintf("SELECT coalesce(array_agg(txn ORDER BY txn), '{}') FROM history AS OF SYSTEM TIME '%s'", moment.Format(time.RFC3339)), &inSource)
 	})
-	require.Len(t, txns, inSource)
+	require.Equal(t, inSource, txns)
 	var fresh bool
 	require.NoError(t, p.query(`SELECT nextval('history_id_seq') > (SELECT coalesce(max(id), 0) FROM history),
 		(SELECT count(*) FROM spanlite_jobs WHERE kind = 'schedule')`, &fresh, &jobs))
