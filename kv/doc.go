@@ -31,7 +31,8 @@
 //
 // # History
 //
-// A range keeps old versions for --gc-ttl, and as long as a protection needs them (kv/store/gc.go). Each node protects the snapshots of
-// its long transactions (server/retention). Only full disks on most replicas, or an operator (server/reclaim.go), shorten the history.
+// A range keeps old versions for --gc-ttl or the gc_ttl of its table, and as long as a protection needs them (kv/store/gc.go). Each node
+// protects the snapshots of its long transactions (server/retention). Only full disks on most replicas, or an operator
+// (server/reclaim.go), shorten the history.
 // Each replica compacts its span after a large collection.
 package kv

@@ -215,7 +215,7 @@ func (b *ReadBudget) Read(ctx context.Context, store PlainStore, o *Op) error {
 	})
 }
 
-// plainReader is the SpanReader of a PlainStore. If listed is set, it reads only keys.
+// plainReader is the SpanReader of a PlainStore. If listed is set, it reads only the rows whose keys are in the field keys.
 type plainReader struct {
 	store  PlainStore
 	keys   []keys.Key

@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/census"
 	"github.com/spanlite/spanlite/server/login"
@@ -117,7 +118,13 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
 	})
-	g.sql.Observer().IndexSizes = c.store.IndexSizes
+	g.sql.Observer().IndexSizes = func(add func(table, index uint32, bytes int64)) {
+		for _, r := range c.store.Infos() {
+			if r.Leads {
+				store.IndexSizes(c.disk.engine, &r.Desc, add)
+			}
+		}
+	}
 	g.sql.Observer().Blocks = func() (hit, read int64) {
 		m := c.disk.engine.Metrics()
 		return m.CacheHits, m.CacheMisses

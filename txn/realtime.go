@@ -23,7 +23,7 @@ import (
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
 // instead, which puts it before that writer in the serial order. It fails if this timestamp is not above all snapshots of
 // REPEATABLE READ. A later SERIALIZABLE snapshot may see it, which agrees with the serial order. It also fails if the timestamp is
-// below a definition or a number that it has used (CommitNotBefore), or that it may have got from another session (Numbers).
+// below a definition or a number that it has used (CommitNotBefore), or that it may have got from another session (Sequences).
 //
 // The latest possible timestamp also avoids failures. A writer W must commit above the readers of its writes, and below the
 // transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has
@@ -38,10 +38,10 @@ type OtherSnapshots interface {
 	Latest(ctx context.Context, from hlc.Timestamp) hlc.Timestamp
 }
 
-// Numbers describes the counters whose numbers a transaction may store without having drawn them. For example, a pool of connections
+// Sequences describes the sequences whose numbers a transaction may store without having drawn them. For example, a pool of connections
 // draws a key on one connection, and inserts the row on another. If the insert committed below the counter, a copy of that moment would
 // have the row and repeat the number.
-type Numbers interface {
+type Sequences interface {
 	// CoveredSince returns the timestamp from which the stored counters cover all numbers that have been drawn so far.
 	CoveredSince(ctx context.Context) (hlc.Timestamp, error)
 }
@@ -117,8 +117,8 @@ func (m *committer) approachPresent(ctx context.Context) error {
 		}
 		to = max(min(to, retry.Conflict.Since), t.meta.ReadTS).Prev()
 	}
-	if to < now && t.opts.Numbers != nil {
-		since, err := t.opts.Numbers.CoveredSince(ctx)
+	if to < now && t.opts.Sequences != nil {
+		since, err := t.opts.Sequences.CoveredSince(ctx)
 		if err != nil {
 			return err
 		}

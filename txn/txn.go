@@ -42,8 +42,8 @@ type Options struct {
 	Reserve func(n int64) error
 	// Temporary has the keys of the session's temporary objects (temporary.go). May be nil.
 	Temporary *temporary.Store
-	// Numbers keeps a commit in the past above the numbers that its client may have got from other sessions. It is nil if there is no client.
-	Numbers Numbers
+	// Sequences keeps a commit in the past above the numbers that its client may have got from other sessions. It is nil if there is no client.
+	Sequences Sequences
 
 	delegate delegateOptions
 	// AsOfMoves means that SetAsOf may give each query another timestamp. At READ COMMITTED, a suspended query then keeps its own.

@@ -80,7 +80,8 @@ func (t *Txn) Delete(ctx context.Context, key []byte) error {
 	return t.Write(ctx, Write{Key: key, Delete: true})
 }
 
-// admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory.
+// admit checks that the transaction may add a write of size bytes to the buffer, and reserves the memory. writable is false for a
+// permanent key in a read-only transaction.
 func (t *Txn) admit(size int64, writable bool) error {
 	switch {
 	case t.status != statusOpen:

@@ -19,7 +19,7 @@ const protectionPrefix = "protected/"
 type protection struct {
 	From  hlc.Timestamp `json:"from"`
 	Until time.Time     `json:"until"`
-	// Weak marks a protection that belongs to Protections.Wanted.
+	// Weak marks a protection that belongs to Protections.Weak.
 	Weak bool `json:"weak,omitempty"`
 }
 
@@ -27,9 +27,9 @@ type protection struct {
 type Protections struct {
 	// Required must be respected in any case.
 	Required hlc.Timestamp
-	// Wanted is for readers that have another way, such as an incremental backup that a full one can replace. Full disks and
-	// operators override it.
-	Wanted hlc.Timestamp
+	// Weak protects versions that are useful but not required. For example, a full backup can replace an incremental one. Full disks
+	// and 'spanlite range reclaim' ignore it.
+	Weak hlc.Timestamp
 }
 
 // Protect prevents garbage collection of all versions that are visible at the timestamp oldest or later. The protection ends at
@@ -38,7 +38,7 @@ func Protect(ctx context.Context, s kv.Sender, name string, oldest hlc.Timestamp
 	return protection{From: oldest, Until: expiry}.put(ctx, s, name)
 }
 
-// ProtectWeakly is like Protect, for Protections.Wanted.
+// ProtectWeakly is like Protect, for Protections.Weak.
 func ProtectWeakly(ctx context.Context, s kv.Sender, name string, oldest hlc.Timestamp, expiry time.Time) error {
 	return protection{From: oldest, Until: expiry, Weak: true}.put(ctx, s, name)
 }
@@ -78,7 +78,7 @@ func Protected(ctx context.Context, s kv.Sender, now time.Time) (oldest Protecti
 		}
 		least := &oldest.Required
 		if p.Weak {
-			least = &oldest.Wanted
+			least = &oldest.Weak
 		}
 		switch {
 		case p.Until.Before(now):

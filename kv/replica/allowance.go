@@ -19,13 +19,14 @@ import (
 type Allowance struct {
 	// bytes is the size of requests, and also of results. A larger batch takes all of it.
 	bytes                    int64
-	requests, results, reads room
+	requests, results, reads nestedLimit
 }
 
-// room is the semaphore of an Allowance, followed by those of the Allowances of which it is a part. All have at least the size of the first.
-type room []*semaphore.Weighted
+// nestedLimit has the semaphore of one sender, and then the one that all senders share. A request must acquire both. The shared one is
+// never smaller.
+type nestedLimit []*semaphore.Weighted
 
-func (r room) acquire(ctx context.Context, n int64) error {
+func (r nestedLimit) acquire(ctx context.Context, n int64) error {
 	for i, s := range r {
 		if err := s.Acquire(ctx, n); err != nil {
 			r[:i].release(n)
@@ -35,7 +36,7 @@ func (r room) acquire(ctx context.Context, n int64) error {
 	return nil
 }
 
-func (r room) tryAcquire(n int64) bool {
+func (r nestedLimit) tryAcquire(n int64) bool {
 	for i, s := range r {
 		if !s.TryAcquire(n) {
 			r[:i].release(n)
@@ -45,7 +46,7 @@ func (r room) tryAcquire(n int64) bool {
 	return true
 }
 
-func (r room) release(n int64) {
+func (r nestedLimit) release(n int64) {
 	for _, s := range r {
 		s.Release(n)
 	}
@@ -71,7 +72,9 @@ func NewAllowance(bytes int64) *Allowance {
 func (a *Allowance) Half() *Allowance { return a.within(a.bytes / 2) }
 
 func (a *Allowance) within(bytes int64) *Allowance {
-	part := func(whole room, n int64) room { return append(room{semaphore.NewWeighted(n)}, whole...) }
+	part := func(whole nestedLimit, n int64) nestedLimit {
+		return append(nestedLimit{semaphore.NewWeighted(n)}, whole...)
+	}
 	return &Allowance{bytes, part(a.requests, bytes), part(a.results, bytes), part(a.reads, max(bytes/readBytes, 2))}
 }
 

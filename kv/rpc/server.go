@@ -290,6 +290,16 @@ type serverStream struct {
 	idle []*worker
 }
 
+// allowanceOfLocked returns the allowance that all streams of a limited node share.
+func (s *Service) allowanceOfLocked(node keys.NodeID) *replica.Allowance {
+	for ss := range s.streams {
+		if ss.from == node && ss.allowance != nil {
+			return ss.allowance
+		}
+	}
+	return s.allowance.Half()
+}
+
 // batches handles a stream until one side ends it. It returns after the last request is done, because the server waits for its
 // handlers when it stops.
 func (s *Service) batches(g grpc.ServerStream) error {
@@ -301,15 +311,16 @@ func (s *Service) batches(g grpc.ServerStream) error {
 	if ss.st == nil {
 		return status.Error(codes.Unavailable, ErrNotReady.Error())
 	}
-	if s.limited(from.node) {
-		ss.allowance = s.allowance.Half()
-	}
 	// The client waits for the header before it sends requests.
 	if err := g.SendHeader(nil); err != nil {
 		return err
 	}
 	ss.w = newWriter(s.cfg.Clock, func(b []byte) error { return g.SendMsg(&message{b}) })
+	limited := s.limited(from.node)
 	s.mu.Lock()
+	if limited {
+		ss.allowance = s.allowanceOfLocked(from.node)
+	}
 	s.streams[ss] = struct{}{}
 	s.mu.Unlock()
 	defer func() {

@@ -166,7 +166,7 @@ func (c *collector) pins(ctx context.Context, threshold hlc.Timestamp) (kv.Pins,
 // threshold returns the timestamp up to which old versions of a range may be removed.
 func (c *collector) threshold(d *kv.RangeDescriptor) hlc.Timestamp {
 	now, protected := c.cfg.Clock.Peek(), c.cfg.Protected()
-	threshold := below(protected.Wanted, now.Add(-c.ttl(d)))
+	threshold := below(protected.Weak, now.Add(-c.ttl(d)))
 	if c.scarce.Load().shortageOf(d).shortensHistory() {
 		threshold = max(threshold, now.Add(-ScarceGCTTL))
 	}

@@ -106,33 +106,28 @@ func (c *collector) mergeLosesHistory(left, right *RangeInfo) bool {
 		left.GCThreshold != right.GCThreshold && max(left.GCThreshold, right.GCThreshold) > c.cfg.Clock.Peek().Add(-ttl)
 }
 
-// collectShortLived adds the ranges to the GC queue whose garbage should not wait for the scanner.
-func (s *Store) collectShortLived() {
-	short := slices.DeleteFunc(slices.Clone(s.cfg.SpanTTLs()), func(own SpanTTL) bool { return own.TTL >= s.cfg.ScanInterval })
+// shortLived returns the ranges with a lease whose garbage should not wait for the scanner.
+func (c *collector) shortLived(ranges *table) (ids []keys.RangeID) {
+	short := slices.DeleteFunc(slices.Clone(c.cfg.SpanTTLs()), func(own SpanTTL) bool { return own.TTL >= c.cfg.ScanInterval })
 	if len(short) == 0 {
-		return
+		return nil
 	}
-	s.table.each(func(id keys.RangeID, h *handle) bool {
+	ranges.each(func(id keys.RangeID, h *handle) bool {
 		if d := h.r.Desc(); d != nil && h.leased.Load() && len(short.overlapping(d)) > 0 {
-			s.queues.gc.add(id)
+			ids = append(ids, id)
 		}
 		return true
 	})
+	return ids
 }
 
 // measuredBytesMin is the size on disk below which IndexSizes omits an index.
 const measuredBytesMin = 1 << 20
 
-// IndexSizes calls add for the large indexes in the ranges whose leases this store has, once for each range. bytes is the size of their
-// files with all old versions, after compression. It excludes the writes that the engine has not flushed. The result also has
-// dropped indexes.
-func (s *Store) IndexSizes(add func(table, index uint32, bytes int64)) {
-	s.table.each(func(_ keys.RangeID, h *handle) bool {
-		if d := h.r.Desc(); d != nil && h.leased.Load() {
-			findLargeIndexes(s.cfg.Engine, d, uint64(keys.FirstUserTable)<<32, math.MaxUint64, add)
-		}
-		return true
-	})
+// IndexSizes calls add for the large indexes in a range. bytes is the size of their files with all old versions, after compression. It
+// excludes the writes that the engine has not flushed. The result also has dropped indexes.
+func IndexSizes(engine *storage.Engine, d *kv.RangeDescriptor, add func(table, index uint32, bytes int64)) {
+	findLargeIndexes(engine, d, uint64(keys.FirstUserTable)<<32, math.MaxUint64, add)
 }
 
 // findLargeIndexes bisects the indexes from first to last, whose upper 32 bits are the ID of a table. So it needs no catalog, and its

@@ -572,7 +572,9 @@ func (s *Store) scan(ctx context.Context) {
 		}
 		if time.Since(shortScan) >= shortScanInterval {
 			shortScan = time.Now()
-			s.collectShortLived()
+			for _, id := range s.gc.shortLived(&s.table) {
+				s.queues.gc.add(id)
+			}
 		}
 		if at >= len(round) {
 			round, at = round[:0], 0

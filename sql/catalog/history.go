@@ -5,7 +5,8 @@ import "github.com/spanlite/spanlite/kv/keys"
 // GCTTLOption is the storage parameter that says how long a table keeps the old versions of its rows.
 const GCTTLOption = "gc_ttl"
 
-// ShortLived reports whether the table keeps next to no history unless it has GCTTLOption. WithOption finds such a table by this option.
+// ShortLived reports whether the table keeps only two minutes of history by default. The catalog indexes such a table under GCTTLOption
+// even without the option, so that WithOption returns it.
 func (t *Table) ShortLived() bool { return t.Materialized() || t.Persistence == 'u' }
 
 // DefinitionsSpan has the rows from which a read of the past builds its catalog.

@@ -44,7 +44,7 @@ type Node struct {
 	// Blocks returns the numbers of blocks that the node's store has found in its cache, and read from its disk. It may be nil, and
 	// must be set before the node serves.
 	Blocks func() (hit, read int64)
-	// IndexSizes is store.Store.IndexSizes. The same rules apply to it.
+	// IndexSizes calls store.IndexSizes for the ranges whose leases the node has. It may be nil, and must be set before the node serves.
 	IndexSizes func(add func(table, index uint32, bytes int64))
 
 	Metrics Metrics

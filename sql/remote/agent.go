@@ -166,6 +166,9 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 		r.status = unsuitable
 	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
+	case t.Isolation() == kv.Serializable:
+		// Even an error tells the client something about the rows, so the transaction must record the reads that have led to it.
+		// Abandon drops the reads of the agent. So the gateway repeats the statement, at the same snapshot.
 	case own != nil && own.Code.DependsOnRows() && s.Ctx.Cause() == nil && a.req.part.yields == statementResult:
 		// The statement may have waited for the rows. A repetition would have a later snapshot, and could succeed where PostgreSQL fails.
 		r.violation = []sqlstate.Error{*own}

@@ -29,7 +29,7 @@
 // Usually the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
 // statement itself, as it does if the answer is lost. The exceptions are aborts, deadlocks and lock timeouts: the client must
 // not wait twice. A row that leaves its partition during a wait also fails the statement, as in PostgreSQL. So do a violated constraint and an
-// exception of PL/pgSQL, because a repetition would see other rows.
+// exception of PL/pgSQL below SERIALIZABLE, because a repetition would see other rows.
 // An agent that declines gives its numbers back to their sequences, unless others have drawn since.
 // A statement that fails or is cancelled keeps them. So the gateway waits a moment for the answer of a cancelled agent, which has currval.
 //

@@ -190,11 +190,11 @@ func (s *State) openTxn() {
 		KeepsPremises: true,
 		NoJointCommit: !s.FastPaths(),
 		AsOf:          s.Txn.AsOf,
-		AsOfMoves:     s.Txn.AsOf == 0, // on a standby
+		AsOfMoves:     s.Txn.AsOf == 0, // only a standby sets a timestamp later; AS OF SYSTEM TIME is fixed
 		AnyReplica:    s.Txn.AnyReplica,
 		Reserve:       s.reserveWrites,
 		Temporary:     s.Temp.store,
-		Numbers:       sequencesOf{s},
+		Sequences:     sequencesOf{s},
 	})
 	s.MaybeReadStandby()
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
@@ -361,7 +361,7 @@ func (t *Txn) Start(c *hlc.Clock) { t.Started, t.Date = c.Time().Now(), c.Date()
 // HasLocks reports whether the transaction has locked or written rows.
 func (t *Txn) HasLocks() bool { return t.KV != nil && !t.KV.Traceless() }
 
-// sequencesOf implements txn.Numbers for the database of a session.
+// sequencesOf implements txn.Sequences for the database of a session.
 type sequencesOf struct{ s *State }
 
 func (n sequencesOf) CoveredSince(ctx context.Context) (hlc.Timestamp, error) {

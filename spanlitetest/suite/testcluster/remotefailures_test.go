@@ -111,3 +111,20 @@ func TestAuditOfCaughtRefusal(t *testing.T) {
 		require.Equal(t, []string{"n1 eve " + pid + " " + query}, refusals)
 	})
 }
+
+// TestErrorOnOtherNodeIsRead lets a SERIALIZABLE transaction learn of a row by an error. This read must take part in the serial order.
+func TestErrorOnOtherNodeIsRead(t *testing.T) {
+	for _, probe := range []string{"INSERT INTO a VALUES (1)", "SELECT 1 / (id - 1) FROM a"} {
+		Simulate(t, func(t *testing.T) {
+			c, first := startAway(t, "CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); INSERT INTO a VALUES (1)", nil)
+			exec(t, first, "SET spanlite.remote_execution = always")
+			exec(t, first, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT; SAVEPOINT s")
+			_, err := first.Exec(t.Context(), probe)
+			require.Error(t, err)
+			exec(t, first, "ROLLBACK TO s")
+			exec(t, connect(t, c, 3), "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM b; DELETE FROM a; COMMIT")
+			_, err = first.Exec(t.Context(), "INSERT INTO b VALUES (1); COMMIT")
+			require.Equal(t, "40001", SQLState(err), probe)
+		})
+	}
+}

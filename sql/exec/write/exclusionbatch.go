@@ -19,8 +19,7 @@ import (
 // it releases its locks, and each row is checked as usual. So the errors and the waits keep the order of the rows.
 //
 // The proof first takes the locks that the checks would take, without waiting. It then reads the newest entries around the new rows.
-// These reads need no locks: the earlier holders of the locks have ended, and later writers must wait and will find the new rows. While
-// the locks are held, other transactions can only remove entries.
+// These reads need no locks, for the reason that exclusion.go gives.
 
 // candidate is a new row with the values that the exclusion constraint of an index compares.
 type candidate struct {

@@ -71,13 +71,14 @@ func (b *binder) checkAccesses() error {
 // missingPrivilege returns the error for a relation that lacks a privilege, or nil. If there are several, it chooses as PostgreSQL
 // does: first a view, then a table of the main query, and then one of a subquery.
 func missingPrivilege(auth *Authorizer, accesses []*plan.Access) (first error) {
-	rank := 0
+	const view, inMainQuery, inSubquery = 0, 1, 2
+	rank := view
 	for _, a := range accesses {
-		own := 2
+		own := inSubquery
 		if _, isView := a.Rel.(*catalog.View); isView {
-			own = 0
+			own = view
 		} else if a.Direct && !a.Nested {
-			own = 1
+			own = inMainQuery
 		}
 		if first != nil && own >= rank {
 			continue

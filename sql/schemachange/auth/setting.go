@@ -147,7 +147,7 @@ func keepOwnOpen(x *change.Txn, db *catalog.Database) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "cannot disallow connections for current database")
 	}
 	d, err := x.Lock(x.Catalog.Path.Database)
-	if own, _ := d.(*catalog.Database); err == nil && own.NoConnections {
+	if own, _ := d.(*catalog.Database); err == nil && (own == nil || own.NoConnections) {
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot disallow connections for database %q while the current database does not allow them", db.Name)
 	}
 	return err

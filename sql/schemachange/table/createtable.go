@@ -165,7 +165,8 @@ func mergeKeys(keys []*ast.TableConstraint) []*ast.TableConstraint {
 	deferrable := func(k *ast.TableConstraint) bool { return k.Deferral.Deferrable || k.Deferral.Deferred }
 	add := func(k *ast.TableConstraint) {
 		i := slices.IndexFunc(out, func(o *ast.TableConstraint) bool {
-			return !isPrimary(k) && sameNames(o.Columns, k.Columns) && sameNames(o.Include, k.Include) &&
+			copied := o.Pos == ast.NoPos // by LIKE, so it is no part of the definition
+			return !isPrimary(k) && !copied && sameNames(o.Columns, k.Columns) && sameNames(o.Include, k.Include) &&
 				o.NullsNotDistinct == k.NullsNotDistinct && o.Period == k.Period && deferrable(o) == deferrable(k) && o.Deferral.Deferred == k.Deferral.Deferred
 		})
 		switch {

@@ -53,6 +53,8 @@ select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'r
 create table repeated2 (id int primary key, constraint id_name unique (id));
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'repeated2'::regclass order by 1;
 create table repeated3 (id int unique, like repeated2 including indexes);
+create table alike (like repeated2 including indexes, constraint own unique (id));
+select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'alike'::regclass order by 1;
 alter table repeated2 add column d int unique constraint d_name unique, add unique (id), add unique (id);
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'repeated2'::regclass order by 1;
 create table repeated3 (id int primary key primary key);
