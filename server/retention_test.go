@@ -70,8 +70,10 @@ func TestTablesHaveTheirOwnHistory(t *testing.T) {
 		const rows = "SELECT i, string_agg(md5(random()::text), '') AS v FROM generate_series(1, 1000) i, generate_series(1, 64) GROUP BY i"
 		require.Empty(t, run(`CREATE TABLE long (i int, v text) PARTITION BY LIST (i); CREATE TABLE part PARTITION OF long DEFAULT;
 			ALTER TABLE long SET (gc_ttl = '1d'); CREATE TABLE usual (i int, v text); CREATE UNLOGGED TABLE unlogged (i int, v text);
-			CREATE TABLE short (i int, v text) WITH (gc_ttl = 0); CREATE MATERIALIZED VIEW matview AS `+rows))
-		require.Equal(t, "22023", run("ALTER TABLE usual SET (gc_ttl = 'soon')"))
+			CREATE TABLE short (i int, v text) WITH (gc_ttl = '2min'); CREATE MATERIALIZED VIEW matview AS `+rows))
+		for _, wrong := range []string{"'soon'", "'1min'", "3600", "'30d'"} {
+			require.Equal(t, "22023", run("ALTER TABLE usual SET (gc_ttl = "+wrong+")"), wrong)
+		}
 		overwrite := func() (before string) {
 			time.Sleep(time.Second)
 			before = run("SELECT now()")
@@ -104,6 +106,15 @@ func TestTablesHaveTheirOwnHistory(t *testing.T) {
 		require.NoError(t, n.disk.engine.Flush())
 		require.NoError(t, n.disk.engine.Compact(t.Context(), keys.Span{Start: keys.KeyMin, End: keys.KeyMax}))
 		require.Equal(t, "part", run(large))
+
+		// Each TRUNCATE leaves an index behind. They count although each of them is small.
+		require.Empty(t, run("CREATE TABLE truncated (i int, v text)"))
+		for range 40 {
+			require.Empty(t, run("INSERT INTO truncated SELECT * FROM matview LIMIT 150"))
+			require.Empty(t, run("TRUNCATE truncated"))
+		}
+		require.NoError(t, n.disk.engine.Flush())
+		require.Equal(t, "part truncated", run(large))
 
 		// A short history does not prevent an incremental backup.
 		location := t.TempDir()

@@ -274,6 +274,9 @@ func (s *Session) discard(what string) error {
 		s.notifications.UnlistenAll()
 		s.advisory.UnlockAll()
 	}
+	if what == "ALL" || what == "PLANS" {
+		s.planner.DiscardPlans()
+	}
 	if what == "ALL" || what == "SEQUENCES" {
 		s.executor.ForgetSequences()
 	}

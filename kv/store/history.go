@@ -18,8 +18,6 @@ import (
 // TTL gets a range of its own once it has ownRangeBytes. Small tables therefore cost no ranges.
 
 const (
-	// ShortestGCTTL is the lowest TTL of a span. It leaves open transactions enough time to protect their snapshots.
-	ShortestGCTTL = 2 * time.Minute
 	// ownRangeBytes is the size on disk at which a span gets its own range, if this shortens its history.
 	ownRangeBytes = 4 << 20
 	// shortScanInterval is how often the store looks for garbage in spans whose TTL is shorter than Config.ScanInterval.
@@ -125,29 +123,44 @@ func (c *collector) shortLived(ranges *table) (ids []keys.RangeID) {
 const measuredBytesMin = 1 << 20
 
 // IndexSizes calls add for the large indexes in a range. bytes is the size of their files with all old versions, after compression. It
-// excludes the writes that the engine has not flushed. The result also has dropped indexes.
+// excludes the writes that the engine has not flushed. The result also has dropped indexes. The index 0 stands for all small indexes
+// of a large table, such as the many that TRUNCATE has left behind.
 func IndexSizes(engine *storage.Engine, d *kv.RangeDescriptor, add func(table, index uint32, bytes int64)) {
-	findLargeIndexes(engine, d, uint64(keys.FirstUserTable)<<32, math.MaxUint64, add)
+	size := func(first, last keys.Key) int64 {
+		span := keys.Span{
+			Start: slices.MaxFunc([]keys.Key{first, d.Start}, bytes.Compare),
+			End:   slices.MinFunc([]keys.Key{keys.PrefixEnd(last), d.End}, bytes.Compare),
+		}
+		if bytes.Compare(span.Start, span.End) >= 0 {
+			return 0
+		}
+		return engine.DiskBytes(span)
+	}
+	tables := func(first, last uint32) int64 {
+		return size(keys.IndexPrefix(nil, first, 0), keys.IndexPrefix(nil, last, math.MaxUint32))
+	}
+	findLarge(keys.FirstUserTable, math.MaxUint32, tables, func(table uint32, rest int64) {
+		indexes := func(first, last uint32) int64 {
+			return size(keys.IndexPrefix(nil, table, first), keys.IndexPrefix(nil, table, last))
+		}
+		findLarge(0, math.MaxUint32, indexes, func(index uint32, bytes int64) {
+			add(table, index, bytes)
+			rest -= bytes
+		})
+		add(table, 0, max(0, rest))
+	})
 }
 
-// findLargeIndexes bisects the indexes from first to last, whose upper 32 bits are the ID of a table. So it needs no catalog, and its
-// time depends only on the number of large indexes.
-func findLargeIndexes(engine *storage.Engine, d *kv.RangeDescriptor, first, last uint64, add func(table, index uint32, bytes int64)) {
-	prefix := func(id uint64) keys.Key { return keys.IndexPrefix(nil, uint32(id>>32), uint32(id)) }
-	span := keys.Span{
-		Start: slices.MaxFunc([]keys.Key{prefix(first), d.Start}, bytes.Compare),
-		End:   slices.MinFunc([]keys.Key{keys.PrefixEnd(prefix(last)), d.End}, bytes.Compare),
-	}
-	if bytes.Compare(span.Start, span.End) >= 0 {
-		return
-	}
-	switch size := engine.DiskBytes(span); {
-	case size < measuredBytesMin:
+// findLarge calls found for each ID from first to last whose size is at least measuredBytesMin. It bisects the IDs. So it needs no
+// catalog, and its time depends only on the number of results.
+func findLarge(first, last uint32, size func(first, last uint32) int64, found func(id uint32, bytes int64)) {
+	switch n := size(first, last); {
+	case n < measuredBytesMin:
 	case first == last:
-		add(uint32(first>>32), uint32(first), size)
+		found(first, n)
 	default:
 		middle := first + (last-first)/2
-		findLargeIndexes(engine, d, first, middle, add)
-		findLargeIndexes(engine, d, middle+1, last, add)
+		findLarge(first, middle, size, found)
+		findLarge(middle+1, last, size, found)
 	}
 }

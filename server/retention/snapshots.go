@@ -8,8 +8,8 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/session"
 )
@@ -47,7 +47,7 @@ const protectIntervalMin = 100 * time.Millisecond
 
 // Run maintains the protection until ctx ends. It calls failed if a write fails, and then tries again.
 func (p *Protector) Run(ctx context.Context, failed func(error)) {
-	shortest := min(p.TTL, store.ShortestGCTTL)
+	shortest := min(p.TTL, catalog.ShortestGCTTL)
 	interval, name := max(shortest/8, protectIntervalMin), "snapshots/"+p.Node.String()
 	for protected := false; kv.Sleep(ctx, tick.Until(interval)) == nil; {
 		now := p.Now()

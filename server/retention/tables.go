@@ -72,13 +72,12 @@ func ttlsOf(s *catalog.Snapshot, standard time.Duration) (list store.SpanTTLs) {
 }
 
 func ttlOf(s *catalog.Snapshot, t *catalog.Table, standard time.Duration) time.Duration {
-	shortest := min(standard, store.ShortestGCTTL)
 	if value, ok := catalog.InheritedOption(s, t, catalog.GCTTLOption); ok {
-		ttl, _ := settings.ParseTimeOption(catalog.GCTTLOption, value) // checked by CREATE and ALTER
-		return max(ttl, shortest)
+		ttl, _ := settings.ParseTimeOption(catalog.GCTTLOption, value, 0) // checked by CREATE and ALTER
+		return ttl
 	}
 	if t.ShortLived() {
-		return shortest
+		return min(standard, catalog.ShortestGCTTL)
 	}
 	return standard
 }

@@ -1,9 +1,16 @@
 package catalog
 
-import "github.com/spanlite/spanlite/kv/keys"
+import (
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
 
 // GCTTLOption is the storage parameter that says how long a table keeps the old versions of its rows.
 const GCTTLOption = "gc_ttl"
+
+// ShortestGCTTL is the lowest value of GCTTLOption. It leaves open transactions enough time to protect their snapshots.
+const ShortestGCTTL = 2 * time.Minute
 
 // ShortLived reports whether the table keeps only two minutes of history by default. The catalog indexes such a table under GCTTLOption
 // even without the option, so that WithOption returns it.

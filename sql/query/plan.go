@@ -38,9 +38,9 @@ type Plan struct {
 	Call bool
 	// private means that the plan depends on uncommitted DDL or on a catalog of the past, or that caches are off. It cannot be cached.
 	private bool
-	// foldedIn is the transaction in which the planner has called a user-defined function, or zero. People declare functions IMMUTABLE
+	// folded is the moment at which the planner has called a user-defined function, or zero. People declare functions IMMUTABLE
 	// that read a setting, such as the tenant. So no other statement or session may use such a plan, as in PostgreSQL.
-	foldedIn kv.TxnID
+	folded moment
 	// user is the role whose privileges were checked. noRowSecurity means that the setting row_security was off.
 	user          catalog.ID
 	noRowSecurity bool
@@ -70,7 +70,13 @@ type Plan struct {
 }
 
 // mayShare reports whether the caches of the node may keep c.
-func (c *Plan) mayShare() bool { return !c.private && c.foldedIn == kv.TxnID{} }
+func (c *Plan) mayShare() bool { return !c.private && c.folded == moment{} }
+
+// moment identifies a part of a client's statement in which no setting changes.
+type moment struct {
+	txn                           kv.TxnID
+	statement, settings, discards uint64
+}
 
 // Physical implements routine.Plan.
 func (c *Plan) Physical() *plan.Physical { return c.Plan }

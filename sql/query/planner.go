@@ -45,6 +45,16 @@ type Planner struct {
 	pathKeyOf       []string
 	conversionKeyOf conversionKey
 	pathKeyText     string
+	// discards counts the calls of DiscardPlans.
+	discards uint64
+}
+
+// DiscardPlans makes the session plan those statements again whose plans have the result of a user-defined function. No client can
+// tell any other plan from a new one.
+func (pl *Planner) DiscardPlans() { pl.discards++ }
+
+func (pl *Planner) now() moment {
+	return moment{pl.state.Txn.KV.ID(), pl.state.Txn.Begun, pl.state.Vars.Changes, pl.discards}
 }
 
 // Conform returns the text of a client's message in the form that has the same meaning with standard_conforming_strings = on.
@@ -107,7 +117,10 @@ func (pl *Planner) Fresh(c *Plan) bool {
 		!c.literals.BodiesAgree(&pl.state.Vars.Conversion) {
 		return false
 	}
-	if pl.state.Args.Agent && !c.mayShare() && c.foldedIn != pl.state.Txn.KV.ID() { // an agent serves many sessions
+	if pl.state.Args.Agent && !c.mayShare() && c.folded.txn != pl.state.Txn.KV.ID() { // an agent serves many sessions
+		return false
+	}
+	if !c.mayShare() && c.folded.discards != pl.discards {
 		return false
 	}
 	if c.Plan.Fit.Sketch && c.Shared == nil && (c.outgrown.Load() || pl.forcesGeneric()) {
@@ -350,7 +363,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), literals: literals, settings: pl.pathKey(),
 	}
 	if pl.state.Txn.Calls != calls {
-		c.foldedIn = pl.state.Txn.KV.ID()
+		c.folded = pl.now()
 	}
 	c.generation.Store(generation)
 	c.statistics.Store(statistics)
@@ -588,7 +601,7 @@ func tableStaleness(coll *catalog.Collection, tables []*catalog.Table) time.Dura
 	for _, t := range tables {
 		var own time.Duration
 		if value, ok := catalog.InheritedOption(coll, t, settings.StalenessOption); ok {
-			own, _ = settings.ParseTimeOption(settings.StalenessOption, value) // checked by CREATE and ALTER
+			own, _ = settings.ParseTimeOption(settings.StalenessOption, value, 0) // checked by CREATE and ALTER
 		}
 		least = min(least, own)
 	}

@@ -76,8 +76,12 @@ func (h RoutinePlanner) Plan(pc *bind.Context, st ast.Statement, text string) (r
 	return c, nil
 }
 
-// Fresh implements routine.Planner.
-func (h RoutinePlanner) Fresh(p routine.Plan) bool { return h.planner.Fresh(p.(*Plan)) }
+// Fresh implements routine.Planner. The result of a user-defined function stays in the plan of a routine only until the client's
+// statement ends or a setting changes. PostgreSQL keeps some of these plans for longer, but plans others at each execution.
+func (h RoutinePlanner) Fresh(p routine.Plan) bool {
+	c := p.(*Plan)
+	return h.planner.Fresh(c) && (c.mayShare() || c.folded == h.planner.now())
+}
 
 // Choose implements routine.Planner.
 func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, st ast.Statement, binder routine.Binder) (routine.Plan, error) {

@@ -345,6 +345,7 @@ func (s *State) BeginUntimed() {
 // It may pause if the session has low priority.
 func (s *State) startStatement(t time.Time) {
 	ec := s.Eval
+	s.Txn.Begun++
 	limits := &s.Vars.Limits
 	s.Temp.Space.SetLimit(limits.TempBytes)
 	s.Memory.Limit(limits.MemoryPercent, limits.RoleMemoryPercent)

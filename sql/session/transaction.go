@@ -75,8 +75,8 @@ type Txn struct {
 	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	Statements int
-	// Calls counts the calls of user-defined functions.
-	Calls uint64
+	// Begun counts the statements of the client that have begun. Calls counts the calls of user-defined functions.
+	Begun, Calls uint64
 	// StartedBound means that a bound query has taken its snapshot before its Execute. A restart would invalidate this snapshot.
 	StartedBound bool
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.

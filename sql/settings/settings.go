@@ -32,6 +32,8 @@ type Set struct {
 	undo     []undoRecord
 	// marked is the length of undo at the last savepoint.
 	marked int
+	// Changes counts the assignments, and those that were undone.
+	Changes uint64
 	// Grow accounts for the memory of all names and values, including the undo list. A negative number releases memory. It
 	// returns an error if no memory is left. If it is nil, memory is not limited.
 	Grow func(bytes int64) error
@@ -305,6 +307,7 @@ func (s *Set) ResetAll() {
 }
 
 func (s *Set) store(key string, v *Variable, value string, local, undoable bool) {
+	s.Changes++
 	old, had := s.texts.byName[key]
 	if n := len(s.undo); undoable && (n <= s.marked || s.undo[n-1].name != key || s.undo[n-1].local != local) {
 		// As in PostgreSQL, a custom variable exists until the session ends. Undoing its first value leaves it empty.
@@ -423,6 +426,7 @@ func (s *Set) EndTxn(committed bool) {
 }
 
 func (s *Set) restore(u undoRecord) {
+	s.Changes++
 	now := s.texts.byName[u.name]
 	v, ok := Lookup(u.name)
 	value := u.value
@@ -654,10 +658,14 @@ func PreparedLimit(value string) int {
 // StalenessOption is the name of the table option that corresponds to the setting spanlite.max_staleness.
 const StalenessOption = "max_staleness"
 
-// ParseTimeOption parses the value of a table option that is a time. It has the syntax of a setting in milliseconds, such as '90s' or '7d'.
-func ParseTimeOption(name, value string) (time.Duration, error) {
-	v := Variable{Name: name, Kind: Integer, Unit: "ms", Max: 1<<31 - 1}
+// ParseTimeOption parses the value of a table option that is a time of at least least. It has the syntax of a setting in milliseconds,
+// such as '90s' or '7d'.
+func ParseTimeOption(name, value string, least time.Duration) (time.Duration, error) {
+	v := Variable{Name: name, Kind: Integer, Unit: "ms", Min: float64(least.Milliseconds()), Max: 1<<31 - 1}
 	ms, err := v.number(value)
+	if e, ok := err.(*sqlstate.Error); ok && e.Hint == "" {
+		err = e.WithHint("Write one number with the unit ms, s, min, h or d. The longest time is 24d.")
+	}
 	return time.Duration(ms) * time.Millisecond, err
 }
 

@@ -544,6 +544,8 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 			return nil, errorf(sqlstate.FeatureNotSupported, a.Value.Position(), "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression")
 		}
 	}
+	// PostgreSQL evaluates the new values in the order of the columns.
+	slices.SortFunc(out, func(a, b plan.Computed) int { return a.Ord - b.Ord })
 	return out, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
@@ -20,7 +21,7 @@ type StorageOption struct {
 	Number  bool // else an integer
 	Boolean bool
 	Words   []string
-	// Time means that the value is a time, as for max_staleness and gc_ttl. These parameters do have an effect.
+	// Time means that the value is a time of at least Lo, as for max_staleness and gc_ttl. These parameters do have an effect.
 	Time bool
 	// Toast means that the parameter also exists for TOAST tables, with the prefix "toast.".
 	Toast bool
@@ -61,7 +62,7 @@ func (k *StorageOption) check(name, value string) error {
 	}
 	switch {
 	case k.Time:
-		_, err := settings.ParseTimeOption(name, value)
+		_, err := settings.ParseTimeOption(name, value, time.Duration(k.Lo))
 		return err
 	case k.Boolean:
 		if _, err := types.ParseText(types.Bool, value, types.DefaultSettings()); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -330,6 +331,11 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		}
 	}
 	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
+	if storedtree.AsText(typ) != typ && storedtree.AsText(c.Type) == c.Type {
+		if err := keepTextOperators(t, c.Num); err != nil {
+			return err
+		}
+	}
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
 	a.redefineUsers(c)
 	if c.Default != nil && c.Identity == 0 {
@@ -391,6 +397,25 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		a.converted = append(a.converted, c.Num)
 	}
 	return nil
+}
+
+// keepTextOperators keeps the meaning of the checks and indexes of a column that gets the type citext.
+func keepTextOperators(t *catalog.Table, column catalog.AttNum) (err error) {
+	keep := func(e *catalog.Expr) {
+		if e != nil && err == nil && slices.Contains(e.Columns, column) {
+			e.SQL, err = storedtree.KeepTextOperators(e.SQL, int16(column))
+		}
+	}
+	for i := range t.Checks {
+		keep(&t.Checks[i].Expr)
+	}
+	for ix := range t.AllIndexes {
+		keep(ix.Predicate)
+		for i := range ix.Columns {
+			keep(ix.Columns[i].Expr)
+		}
+	}
+	return err
 }
 
 // checkUnused returns an error if an object that depends on a column prevents a new type.

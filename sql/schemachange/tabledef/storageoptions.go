@@ -19,7 +19,7 @@ import (
 var TableOptions = map[string]index.StorageOption{
 	"fillfactor":                            {Lo: 10, Hi: 100},
 	settings.StalenessOption:                {Time: true},
-	catalog.GCTTLOption:                     {Time: true},
+	catalog.GCTTLOption:                     {Time: true, Lo: float64(catalog.ShortestGCTTL)},
 	"toast_tuple_target":                    {Lo: 128, Hi: 8160},
 	"parallel_workers":                      {Hi: 1024},
 	"user_catalog_table":                    {Boolean: true},

@@ -57,3 +57,11 @@ select count(*) from posts;
 select id from users where name = 'cy';
 alter extension citext set schema public;
 select id from users where name = 'cy';
+
+-- The checks and indexes of a column keep the operators of text after it has got the type citext.
+reset search_path;
+create table retyped (e text check (e <> 'a') check (e not in ('c', 'd')) check (e = lower(e) or length(e) = 1) check (e not like 'e%') check (e !~ 'f'));
+create unique index on retyped (e) where e = 'b';
+do $$ begin execute format('alter table retyped alter e type %s.citext', (select extnamespace::regnamespace from pg_extension where extname = 'citext')); end $$;
+-- @each value = 'A' | 'a' | 'B' | 'b' | 'C' | 'c' | 'E' | 'F' | 'Xy'
+insert into retyped values ({value});

@@ -278,3 +278,11 @@ select setval('e_row_id_seq', 100);
 insert into e_row (k, v) select g + 10, 1 / (g - 4) from generate_series(1, 50) g;
 insert into e_row (k, v) select g + 10, e_check(g, 1) from generate_series(1, 50) g;
 select nextval('e_row_id_seq') < 110;
+
+-- SET evaluates the new values in the order of the columns.
+create sequence turns;
+create table turned (id int primary key, a int, b int);
+insert into turned values (1, 0, 0);
+update turned set b = nextval('turns'), a = nextval('turns') returning *;
+insert into turned values (1) on conflict (id) do update set b = nextval('turns'), a = nextval('turns') returning *;
+merge into turned using (select) s on true when matched then update set b = nextval('turns'), a = nextval('turns') returning turned.*;

@@ -1,0 +1,31 @@
+-- The result of an IMMUTABLE function that reads a setting does not stay in the plan of a routine for longer than in PostgreSQL.
+-- @separate the repetition of a query changes which plans PostgreSQL keeps
+create function tenant() returns int immutable language plpgsql as $$ begin return current_setting('app.tenant')::int; end $$;
+set app.tenant = 1;
+create table doc (id int primary key);
+insert into doc values (1), (2);
+create function own() returns int language plpgsql as $$ begin return (select id from doc where id = tenant()); end $$;
+create function own(n int) returns int language plpgsql as $$ begin return (select id from doc where id > n and id = tenant()); end $$;
+create function own_in_sql(n int) returns int language sql as $$ select id from doc where id = n and id = tenant() $$;
+create table checked (t int check (t = tenant()));
+create table computed (a int, g int generated always as (a + tenant()) stored);
+create function checks() returns int language plpgsql as $$ begin insert into checked values (1); return 1; end $$;
+create function computes() returns int language sql as $$ insert into computed values (0) returning g $$;
+create table watched (t int);
+create function negate() returns trigger language plpgsql as $$ begin new.t := -new.t; return new; end $$;
+create trigger negate before insert on watched for each row when (new.t = tenant()) execute function negate();
+create table seen (own int, own_n int, own_in_sql int, computes int);
+insert into seen select own(), own(0), own_in_sql(1), computes() + checks();
+insert into watched values (1);
+set app.tenant = 2;
+insert into seen select null, own(0), own_in_sql(1), computes();
+select checks();
+insert into watched values (1), (2);
+discard plans;
+insert into seen (own) select own();
+discard all;
+set app.tenant = 1;
+insert into seen (own) select own();
+do $$ begin for n in 1..2 loop perform set_config('app.tenant', n::text, false); insert into seen (own_n) values (own(0) * 10); end loop; end $$;
+select * from seen order by 1, 2;
+select * from watched order by 1;
