@@ -300,6 +300,12 @@ func storedKey(h Host, t *catalog.Table, ix *catalog.Index, fk *catalog.ForeignK
 	if part == nil || err != nil {
 		return nil, err
 	}
+	return ReferencedKey(part, px, columns, fk, values)
+}
+
+// ReferencedKey returns the key in the index px of a partition to which the values of a foreign key refer. part, px and columns are
+// results of partitioning.Locate.
+func ReferencedKey(part *catalog.Table, px *catalog.Index, columns []catalog.AttNum, fk *catalog.ForeignKey, values []types.Datum) (key keys.Key, err error) {
 	codec := rowenc.Of(part)
 	key = codec.AppendPrefix(nil, px)
 	for i, c := range px.Columns {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/partitioning"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -262,12 +263,22 @@ func unreferencedBy(x *change.Txn, ancestor, t, from *catalog.Table, fk *catalog
 			}
 			values[i] = key
 		}
-		leaf, _, _, err := partitioning.LocateAny(ancestor, ix, fk.RefColumns, values, x.Catalog.Table)
-		for leaf != nil && leaf.ID != t.ID {
-			leaf = x.Catalog.Table(leaf.Parent)
+		leaf, leafIndex, columns, err := partitioning.LocateAny(ancestor, ix, fk.RefColumns, values, x.Catalog.Table)
+		up := leaf
+		for up != nil && up.ID != t.ID {
+			up = x.Catalog.Table(up.Parent)
 		}
-		if leaf == nil || err != nil {
+		if up == nil || err != nil {
 			return err
+		}
+		if !fk.Period { // the referenced row need not exist, for example if the constraint is NOT VALID
+			key, err := backfill.ReferencedKey(leaf, leafIndex, columns, fk, values)
+			if err != nil {
+				return err
+			}
+			if _, exists, err := x.Catalog.Txn().Get(x.Ctx, key, kv.LockNone); !exists || err != nil {
+				return err
+			}
 		}
 		names, text := backfill.KeyText(ancestor, fk.RefColumns, values, x.Session.EvalContext().Settings)
 		e := sqlstate.New(sqlstate.ForeignKeyViolation, "removing partition %q violates foreign key constraint %q", t.Name, fk.Name).

@@ -60,3 +60,15 @@ create table combined1 partition of combined for values in (1);
 alter table combined detach partition combined1, add column b int;
 alter table combined add column b int, detach partition combined1;
 alter table combined add column b int, attach partition combined1 default;
+
+-- A reference without a row does not keep a partition from being detached.
+create table target (id int primary key) partition by list (id);
+create table target1 partition of target for values in (1, 2);
+create table target3 partition of target for values in (3, 4);
+insert into target values (1), (3);
+create table dangling (id int);
+insert into dangling values (2), (3), (4);
+alter table dangling add foreign key (id) references target not valid;
+alter table target detach partition target1;
+do $$ begin alter table target detach partition target3; exception when foreign_key_violation then null; end $$;
+select relname, relispartition from pg_class where relname in ('target1', 'target3') order by 1;
