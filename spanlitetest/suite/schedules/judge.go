@@ -153,7 +153,12 @@ func (c *Checker) judge(ctx context.Context, sched schedule, want outcome, p pac
 	case sched.serializable:
 		finding.reason, err = c.judgeSerializable(ctx, sched, got)
 	default:
-		if finding.reason = compare(want, got); finding.reason != "" && endsAsDocumented(sched, want, got) {
+		finding.reason = compare(want, got)
+		documented := finding.reason != "" && endsAsDocumented(sched, want, got)
+		if finding.reason != "" && !documented {
+			documented, err = c.repeatedOnGateway(ctx, sched, want, got)
+		}
+		if documented {
 			finding.reason = ""
 			c.Counts.Documented++
 		}
@@ -162,6 +167,61 @@ func (c *Checker) judge(ctx context.Context, sched schedule, want outcome, p pac
 		return nil, err
 	}
 	return finding, nil
+}
+
+// repeatedOnGateway reports whether the outcome is PostgreSQL's for a waiting statement that is sent only when its wait ends. In a cluster,
+// another node may begin a statement, wait for a row, and then give up because it cannot keep a deferred trigger (docs/compatibility.md).
+func (c *Checker) repeatedOnGateway(ctx context.Context, sched schedule, want, got outcome) (bool, error) {
+	if len(c.Subject.nodes) == 1 || !strings.Contains(sched.schema.String(), "initially deferred") {
+		return false, nil
+	}
+	for i := 1; i < min(len(want.frames), len(got.frames)); i++ {
+		for session, s := range got.frames[i-1].states {
+			if !s.waits() || got.frames[i].states[session].waits() {
+				continue
+			}
+			var order []int // the steps as they were sent, with the waiter after the step that has ended its wait
+			for j, f := range want.frames {
+				if f.step != s.step {
+					order = append(order, f.step)
+				}
+				if j == i {
+					order = append(order, s.step)
+				}
+			}
+			later := sched
+			later.steps = nil
+			for _, step := range order {
+				later.steps = append(later.steps, sched.steps[step])
+			}
+			out, err := c.Postgres.run(ctx, later, pace{reference: true})
+			if err != nil || agrees(got, out, order) {
+				return err == nil, err
+			}
+		}
+	}
+	return false, nil
+}
+
+// agrees reports whether the reference has all answers of got, and its final rows if it has any. order has the index in got's schedule
+// for each step of the reference. An outcome that has ended at a difference in waits never agrees.
+func agrees(got, reference outcome, order []int) bool {
+	answers := map[int]string{}
+	for _, f := range reference.frames {
+		for _, s := range f.states {
+			if s.answer != "" {
+				answers[order[s.step]] = s.answer
+			}
+		}
+	}
+	for i, f := range got.frames {
+		for _, s := range f.states {
+			if s.answer != "" && s.answer != answers[s.step] || s.waits() && i == len(got.frames)-1 {
+				return false
+			}
+		}
+	}
+	return got.rows == "" || got.rows == reference.rows
 }
 
 // compare returns the first difference between two outcomes, or "".
