@@ -32,14 +32,15 @@ type Set struct {
 	undo     []undoRecord
 	// marked is the length of undo at the last savepoint.
 	marked int
-	// Changes counts the assignments, and those that were undone.
-	Changes uint64
 	// Grow accounts for the memory of all names and values, including the undo list. A negative number releases memory. It
 	// returns an error if no memory is left. If it is nil, memory is not limited.
 	Grow func(bytes int64) error
 	// OnReport is called when a variable that is reported to the client changes.
 	OnReport func(name, value string)
 }
+
+// Changes counts the assignments, and those that were undone.
+func (s *Set) Changes() uint64 { return s.texts.changes }
 
 // initial is an initial value and its source (pg_settings.source).
 type initial struct{ value, source string }
@@ -307,7 +308,7 @@ func (s *Set) ResetAll() {
 }
 
 func (s *Set) store(key string, v *Variable, value string, local, undoable bool) {
-	s.Changes++
+	s.texts.changes++
 	old, had := s.texts.byName[key]
 	if n := len(s.undo); undoable && (n <= s.marked || s.undo[n-1].name != key || s.undo[n-1].local != local) {
 		// As in PostgreSQL, a custom variable exists until the session ends. Undoing its first value leaves it empty.
@@ -426,7 +427,7 @@ func (s *Set) EndTxn(committed bool) {
 }
 
 func (s *Set) restore(u undoRecord) {
-	s.Changes++
+	s.texts.changes++
 	now := s.texts.byName[u.name]
 	v, ok := Lookup(u.name)
 	value := u.value

@@ -14,6 +14,8 @@ type texts struct {
 	byName map[string]string
 	// encoded caches the result of Set.Encoded. It is nil after a change.
 	encoded []byte
+	// changes is the result of Set.Changes.
+	changes uint64
 }
 
 func codePairs(c *kv.Coder, pairs *[][2]string) {

@@ -134,6 +134,8 @@ const (
 	serializationFailure = "40001"
 	deadlockDetected     = "40P01"
 	uniqueViolation      = "23505"
+	// failedPortal is the error of a cursor after one of its fetches has failed.
+	failedPortal = "55000"
 )
 
 // judge runs a schedule on the subject. It returns nil if the outcome is right.
@@ -378,7 +380,7 @@ func committed(out outcome) (all []transaction) {
 func (c *Checker) judgeSerializable(ctx context.Context, sched schedule, got outcome) (reason string, err error) {
 	for _, f := range got.frames {
 		for _, s := range f.states {
-			if s.code != "" && !slices.Contains([]string{"23", "24", "25", "27", "34", "3B", "40", "P0"}, s.code[:2]) {
+			if s.code != "" && !slices.Contains([]string{"23", "24", "25", "27", "34", "3B", "40", "P0"}, s.code[:2]) && s.code != failedPortal {
 				return "unexpected error " + s.code, nil
 			}
 		}
