@@ -227,14 +227,18 @@ func (w *writer) checkNotMoved(g *catalog.Trigger, row types.Row) error {
 }
 
 // mayLeave returns an error if a foreign key forbids moving a row to another partition of top. This is the case if the key
-// references a table between the partition and top, as in PostgreSQL.
+// is enforced and references a table between the partition and top, as in PostgreSQL.
 func (w *writer) mayLeave(top *catalog.Table) error {
+	enforced := func(in catalog.InboundKey) bool {
+		fk := (&fkAction{w: w.plan, in: in}).foreignKey()
+		return fk == nil || !fk.NotEnforced // the key of an unreadable table may be enforced
+	}
 	for i := range w.plan.Above {
 		t := w.plan.Above[i].Table
 		if t.ID == top.ID {
 			break
 		}
-		if len(t.Inbound) > 0 {
+		if slices.ContainsFunc(t.Inbound, enforced) {
 			return sqlstate.New(sqlstate.FeatureNotSupported,
 				"cannot move tuple across partitions when a non-root ancestor of the source partition is directly referenced in a foreign key").
 				WithDetail("A foreign key points to ancestor %q but not the root ancestor %q.", t.Name, top.Name).

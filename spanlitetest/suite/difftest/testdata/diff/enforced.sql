@@ -78,3 +78,17 @@ insert into kid values (9);
 delete from kid where owner = 8;
 call verify();
 table ks;
+
+-- Only an enforced foreign key to a partitioned table keeps rows from leaving that table.
+create table tree (id int primary key) partition by range (id);
+create table branch partition of tree for values from (0) to (10) partition by range (id);
+create table twig partition of branch default;
+create table leaf partition of tree default;
+create table bird (id int constraint nest references branch not enforced);
+insert into tree values (1), (2), (3);
+update tree set id = 11 where id = 1;
+alter table bird alter constraint nest enforced;
+update tree set id = 12 where id = 2;
+alter table bird alter constraint nest not enforced;
+merge into tree using (values (3)) v (n) on id = n when matched then update set id = 13;
+select tableoid::regclass::text, id from tree order by id;
