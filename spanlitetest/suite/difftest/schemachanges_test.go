@@ -138,8 +138,26 @@ func (r *schemaRound) step(sql string) error {
 	if err == nil || r.inBlock() || sql == "commit" {
 		r.script = append(r.script, sql)
 	}
+	if err == nil && dropsColumn.MatchString(sql) {
+		r.ask(recountParents)
+	}
 	return err
 }
+
+var dropsColumn = regexp.MustCompile(`^alter table .* drop ([a-z]|id|n\d+)\b`)
+
+// recountParents repairs PostgreSQL's catalog after DROP COLUMN. If a child keeps the column, its constraints and generated columns
+// still count the parent that has lost them. Nobody can drop them then, pg_dump omits them, and a new type removes them silently.
+const recountParents = `
+	with keys as (select k.oid, conrelid, connoinherit, contype, case contype when 'c' then conname else attname end as name
+		from pg_constraint k left join pg_attribute on attrelid = conrelid and attnum = conkey[1]
+		where contype in ('c', 'n') and connamespace = 'public'::regnamespace),
+	counts as (select k.oid, count(p.oid) as n from keys k join pg_inherits on inhrelid = k.conrelid
+		left join keys p on (p.conrelid, p.contype, p.name) = (inhparent, k.contype, k.name) and not p.connoinherit group by 1)
+	update pg_constraint k set coninhcount = n, conislocal = conislocal or n = 0 from counts where counts.oid = k.oid and n < coninhcount;
+	with counts as (select c.attrelid as rel, c.attnum as num, count(p.attnum) as n from pg_inherits join pg_attribute c on c.attrelid = inhrelid
+		left join pg_attribute p on (p.attrelid, p.attname) = (inhparent, c.attname) where c.attgenerated <> '' group by 1, 2)
+	update pg_attribute set attinhcount = n, attislocal = attislocal or n = 0 from counts where (rel, num) = (attrelid, attnum) and n < attinhcount`
 
 // postgresFaults matches the errors with which PostgreSQL refuses valid statements: a new foreign key to a child of the table, the
 // drop of a former partition's key once other tables inherit from it, and a new type if a partition has its own name for NOT NULL.

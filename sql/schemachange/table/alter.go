@@ -193,7 +193,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 	if !stmt.Only && a.old.Partitioned() {
 		err = alterPartitions(x, stmt, a.old)
 	} else if a.old.Partitioned() && a.drops {
-		err = leavePartitions(x, id)
+		err = leavePartitions(x, stmt, a.old)
 	}
 	if err != nil {
 		return err

@@ -288,9 +288,21 @@ func keepOwn(x *change.Txn, t *catalog.Table) (changed bool) {
 	return changed
 }
 
+// storeOwn applies keepOwn to a child in the catalog. It needs no lock and no privilege if nothing changes.
+func storeOwn(x *change.Txn, id catalog.ID) error {
+	if !keepOwn(x, catalog.Clone(x.Catalog.Table(id))) {
+		return nil
+	}
+	if _, err := x.Child(id, x.RequireOwner); err != nil {
+		return err
+	}
+	return x.UpdateTable(id, func(t *catalog.Table) { keepOwn(x, t) })
+}
+
 // alterDescendants repeats the actions of ALTER TABLE on the tables that inherit from a table. before is the table as it was
 // before the statement.
 func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table) error {
+	dropsColumn := slices.ContainsFunc(stmt.Actions, func(act *ast.AlterAction) bool { return act.Kind == ast.DropColumn })
 	for _, id := range x.Descendants(before.ID) {
 		r := recursion{x: x, stmt: stmt, before: before}
 		if err := r.alterChild(id, stmt.Actions); err != nil {
@@ -298,6 +310,11 @@ func alterDescendants(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table
 		}
 		if err := inheritChecks(x, id, before); err != nil {
 			return err
+		}
+		if dropsColumn { // a child that keeps the column also keeps its constraints, and the columns that are generated from it
+			if err := storeOwn(x, id); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

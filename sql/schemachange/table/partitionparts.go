@@ -481,15 +481,17 @@ func partConstraint(t, part *catalog.Table, name string) string {
 	return ""
 }
 
-// leavePartitions makes the constraints that ALTER TABLE ONLY has dropped from a table the own constraints of its partitions.
-func leavePartitions(x *change.Txn, id catalog.ID) error {
-	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
-		if !keepOwn(x, catalog.Clone(x.Catalog.Table(part))) {
-			return nil
-		}
-		if _, err := x.Child(part, x.RequireOwner); err != nil {
+// leavePartitions completes an ALTER TABLE ONLY that has dropped constraints of a partitioned table. The partitions lose their parts of
+// keys and foreign keys. They keep checks and NOT NULL constraints as their own.
+func leavePartitions(x *change.Txn, stmt *ast.AlterTable, before *catalog.Table) error {
+	keys := slices.DeleteFunc(slices.Clone(stmt.Actions), func(act *ast.AlterAction) bool {
+		return act.Kind != ast.DropConstraint || before.CheckByName(act.Name) != nil || before.NotNullByName(act.Name) != nil
+	})
+	return eachPartition(x, before.ID, func(parent *catalog.Table, part catalog.ID) error {
+		r := recursion{x: x, stmt: stmt, before: before, partitioned: parent}
+		if err := r.alterChild(part, keys); err != nil {
 			return err
 		}
-		return x.UpdateTable(part, func(t *catalog.Table) { keepOwn(x, t) })
+		return storeOwn(x, part)
 	})
 }

@@ -72,3 +72,22 @@ alter table dangling add foreign key (id) references target not valid;
 alter table target detach partition target1;
 do $$ begin alter table target detach partition target3; exception when foreign_key_violation then null; end $$;
 select relname, relispartition from pg_class where relname in ('target1', 'target3') order by 1;
+
+-- With ONLY, the partitions lose their parts of keys and foreign keys, and keep checks and NOT NULL constraints.
+create table lone_ref (id int primary key);
+create table lone (id int primary key, a int references lone_ref, b int not null check (b > 0), unique (id, b)) partition by list (id);
+create table lone1 partition of lone for values in (1);
+create table lone2 partition of lone for values in (2, 3) partition by list (id);
+create table lone3 partition of lone2 default;
+create table lone_user (id int references lone3);
+create view lone_keys as select conrelid::regclass::text, conname, conislocal, coninhcount from pg_constraint where conrelid::regclass::text ~ '^lone(\d?|_user)$';
+alter table only lone drop constraint lone_a_fkey;
+alter table only lone drop constraint lone_id_b_key, drop constraint lone_b_check, drop constraint if exists lone_none;
+select * from lone_keys order by 1, 2;
+do $$ begin alter table only lone drop constraint lone_pkey; exception when dependent_objects_still_exist then null; end $$;
+select * from lone_keys order by 1, 2;
+set client_min_messages = warning;
+alter table only lone drop constraint lone_pkey cascade, drop constraint lone_b_not_null, add unique (id, a);
+reset client_min_messages;
+select * from lone_keys order by 1, 2;
+insert into lone values (1, 7, 1), (1, 7, 1), (3, 7, 1), (3, 7, 1);
