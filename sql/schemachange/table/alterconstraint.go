@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -77,14 +78,16 @@ func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
 // addPrimaryKey adds a primary key. The rows are clustered by the new key if that is possible.
 func (a *Alteration) addPrimaryKey(k *ast.TableConstraint) error {
 	t := a.T
+	var missing error // PostgreSQL reports an unsuitable NOT NULL constraint of any column first
 	for _, name := range k.Columns {
-		c, err := tabledef.NotNullColumn(t, tabledef.NotNullOn(name.Text))
-		if err == nil {
-			err = a.keyNotNull(c)
-		}
-		if err != nil {
+		if c, err := tabledef.NotNullColumn(t, tabledef.NotNullOn(name.Text)); err != nil {
+			missing = cmp.Or(missing, err)
+		} else if err := a.keyNotNull(c); err != nil {
 			return err
 		}
+	}
+	if missing != nil {
+		return missing
 	}
 	if t.PrimaryKey() != nil {
 		return tabledef.MultiplePrimaryKeys(t)
