@@ -8,6 +8,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/job"
@@ -36,6 +37,7 @@ type ddl struct {
 	routines  *routine.Runner
 	prepared  *preparedStatements
 	portals   *portals
+	definer   system.Definer
 
 	// Each statement has a copy with the following fields. arguments are the parameters and variables that the query of CREATE TABLE AS
 	// can use. filled is the number of rows that it has inserted, or nil.
@@ -45,7 +47,12 @@ type ddl struct {
 
 func (d *ddl) session() *change.Session {
 	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal, Installing: d.state.Installing, RunScript: d.runScript,
-		PastTime: d.past.Timestamp, Emptied: d.emptied}
+		PastTime: d.past.Timestamp, Emptied: d.emptied, Definition: d.definition}
+}
+
+// definition implements change.Session.Definition.
+func (d *ddl) definition(t *catalog.Table, stored string) string {
+	return d.definer.Expr(d.state.Ctx, d.state.Catalog(), t, stored, nil, false)
 }
 
 // emptied implements change.Session.Emptied.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -428,42 +427,4 @@ func AsText(t *types.T) *types.T {
 		return types.Text
 	}
 	return t
-}
-
-// KeepTextOperators returns a stored expression in which the built-in operators on a column stay those of text after the column has got
-// the type citext. In PostgreSQL, the literals of a stored expression have the type text, which has the same effect. Patterns do become
-// those of citext, which has them for an operand of text too.
-func KeepTextOperators(stored string, column int16) (string, error) {
-	tree, err := ast.Decode(stored)
-	if err != nil {
-		return "", err
-	}
-	// PostgreSQL compares two columns by their present types.
-	comparesWithValue := func(op ast.Operator, operands ...ast.Expr) bool {
-		columns := slices.DeleteFunc(operands, func(e ast.Expr) bool { return !ast.Is[*ast.RowColumn](e) })
-		return op.OID == 0 && !strings.Contains(op.Name, "~") && len(columns) == 1 && columns[0].(*ast.RowColumn).Num == column
-	}
-	ast.EachNode(tree, func(node any) {
-		switch n := node.(type) {
-		case *ast.Binary:
-			if comparesWithValue(n.Op, n.L, n.R) {
-				n.Op.OID = OfText
-			}
-		case *ast.Quantified:
-			if comparesWithValue(n.Op, n.X, n.Array) {
-				n.Op.OID = OfText
-			}
-		case *ast.Match:
-		case ast.Implying:
-			uses := false
-			ast.EachNode(n, func(inner any) {
-				c, ok := inner.(*ast.RowColumn)
-				uses = uses || ok && c.Num == column
-			})
-			if in := n.Implies(); uses && len(in.Operators) == 0 {
-				in.Operators = []ast.OID{OfText}
-			}
-		}
-	})
-	return ast.Encode(tree), nil
 }

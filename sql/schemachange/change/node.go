@@ -183,6 +183,8 @@ type Session struct {
 	PastTime func(ast.Expr) (hlc.Timestamp, error)
 	// Emptied tells the statistics that the transaction removes all rows of a table. It is nil in the background.
 	Emptied func(table catalog.ID)
+	// Definition prints a stored expression over a row of t, like pg_get_expr. It is nil in the background.
+	Definition func(t *catalog.Table, stored string) string
 }
 
 // Script is a script of an extension.

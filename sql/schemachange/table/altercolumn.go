@@ -7,7 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
-	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -331,12 +330,10 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		}
 	}
 	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
-	if storedtree.AsText(typ) != typ && storedtree.AsText(c.Type) == c.Type {
-		if err := keepTextOperators(t, c.Num); err != nil {
-			return err
-		}
-	}
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
+	if err := keepCasts(x, a.old, t, c.Num); err != nil {
+		return err
+	}
 	a.redefineUsers(c)
 	if c.Default != nil && c.Identity == 0 {
 		if err := x.CheckDefault(c, c.Default.SQL); err != nil {
@@ -399,23 +396,42 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	return nil
 }
 
-// keepTextOperators keeps the meaning of the checks and indexes of a column that gets the type citext.
-func keepTextOperators(t *catalog.Table, column catalog.AttNum) (err error) {
-	keep := func(e *catalog.Expr) {
-		if e != nil && err == nil && slices.Contains(e.Columns, column) {
-			e.SQL, err = storedtree.KeepTextOperators(e.SQL, int16(column))
-		}
-	}
+// keepCasts adapts the checks, indexes and statistics that use a column to its new type. old has the former types.
+//
+// A stored tree has no implicit casts. So b / 2 would become an integer division if b changed from numeric to integer. PostgreSQL prints
+// the expression, here as b / (2)::numeric, and reads this text again. keepCasts does the same. It leaves an expression as it is if the
+// casts make no difference, so that the expression still matches one of another table that is written alike.
+func keepCasts(x *change.Txn, old, t *catalog.Table, column catalog.AttNum) error {
+	var all []*catalog.Expr
 	for i := range t.Checks {
-		keep(&t.Checks[i].Expr)
+		all = append(all, &t.Checks[i].Expr)
 	}
 	for ix := range t.AllIndexes {
-		keep(ix.Predicate)
-		for i := range ix.Columns {
-			keep(ix.Columns[i].Expr)
+		all = append(all, expressionsOf(ix)...)
+	}
+	for _, s := range t.Statistics {
+		for i := range s.Exprs {
+			all = append(all, &s.Exprs[i])
 		}
 	}
-	return err
+	text := x.Session.Definition
+	for _, e := range all {
+		if !slices.Contains(e.Columns, column) {
+			continue
+		}
+		tree, err := x.Session.PlanContext().Parser.ParseExpr(text(old, e.SQL))
+		if err != nil {
+			return change.WithoutPosition(err)
+		}
+		stored, uses, err := x.Analyze(old, tree, nil)
+		if err != nil {
+			return change.WithoutPosition(err)
+		}
+		if text(t, stored) != text(t, e.SQL) {
+			e.SQL, e.DependsOn = stored, change.DependOnAll(x.NamedIn(nil, stored), uses)
+		}
+	}
+	return nil
 }
 
 // checkUnused returns an error if an object that depends on a column prevents a new type.
@@ -536,6 +552,9 @@ func (a *Alteration) checkRetypedBelow(column string) error {
 			continue
 		}
 		if err := checkUnused(x, child, own); err != nil {
+			return err
+		}
+		if err := keepCasts(x, x.Catalog.Table(child.ID), child, own.Num); err != nil {
 			return err
 		}
 		for ix := range child.AllIndexes {

@@ -98,3 +98,32 @@ select id from typed where a + 1 = 4294967302;
 select id from typed where a + 1 = 6;
 select count(*) from typed where ts = '2024-01-05';
 reset enable_seqscan;
+
+-- Checks, indexes and statistics keep the casts that the former type of a column has implied.
+create domain amount as int;
+create table implied (a numeric check (a / 2 > 0), b amount check (b >= 0), c varchar(5) check (c <> '7'), d text check (d <> '7'), e int check (e in (1, 2)));
+create table implied_child () inherits (implied);
+create index on implied ((a + 1)) where a / 2 > 0;
+create index on implied_child ((b + 1));
+create statistics implied_stats on (a / 2), e from implied;
+insert into implied values (1, 1, '1', '1', 1);
+alter table implied alter a type int, alter b type text;
+alter table implied alter c type int using c::int;
+do $$ begin alter table implied alter d type int using d::int; exception when undefined_function then raise notice 'refused'; end $$;
+alter table implied alter e type numeric;
+alter table implied alter e type smallint;
+select conrelid::regclass::text, pg_get_constraintdef(oid) from pg_constraint where conrelid::regclass::text like 'implied%' order by 1, conname;
+select pg_get_expr(indexprs, indrelid), pg_get_expr(indpred, indrelid) from pg_index where indrelid::regclass::text like 'implied%' order by 1;
+select pg_get_statisticsobjdef_columns(oid) from pg_statistic_ext where stxname = 'implied_stats';
+insert into implied values (1, '1', 1, '1', 1);
+insert into implied values (1, '-1', 1, '1', 1);
+-- A check whose meaning stays the same still matches that of another table.
+create table widened (a numeric(5, 1) constraint widened_min check (a > 0)) partition by list (a);
+create table widened1 (a numeric(4, 1) constraint widened_min check (a > 0));
+alter table widened1 alter a type numeric(5, 1);
+alter table widened attach partition widened1 default;
+
+-- A primary key reports an unsuitable NOT NULL constraint before a missing column.
+create table unsuitable (b int);
+alter table unsuitable add not null b not valid;
+alter table unsuitable add primary key (a, b);
