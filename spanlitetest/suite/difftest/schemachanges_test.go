@@ -161,14 +161,22 @@ const recountParents = `
 
 // postgresFaults matches the errors with which PostgreSQL refuses valid statements: a new foreign key to a child of the table, the
 // drop of a former partition's key once other tables inherit from it, and a new type if a partition has its own name for NOT NULL.
-var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint`)
+// It also lets a new foreign key conflict with an internal copy of another key, such as n1_2, although it could never adopt that copy.
+var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint|` +
+	`enforceability conflicts with constraint "\w+_\d+"`)
+
+// forgetsNotNull reports whether PostgreSQL has refused a new primary key because the same statement drops NOT NULL. It decides before
+// the drop that the key needs no new constraint. The two actions succeed as separate statements, and together in Spanlite.
+func forgetsNotNull(sql string, err error) bool {
+	return severalActions.MatchString(sql) && strings.Contains(sql, " drop ") && strings.HasPrefix(describeError(err), "42P16 @0 primary key column ")
+}
 
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
 	want := r.postgres.run(ctx, sql, simple)
-	if postgresFaults.MatchString(describeError(want.err)) {
+	if postgresFaults.MatchString(describeError(want.err)) || forgetsNotNull(sql, want.err) {
 		return want.err
 	}
 	got := r.spanlite.run(ctx, sql, simple)
