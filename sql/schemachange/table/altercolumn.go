@@ -240,8 +240,9 @@ func checkColumnType(a *Alteration, act *ast.AlterAction, p position) error {
 	return atColumn(act, checkOwnColumn(a, act.Name, "alter", p))
 }
 
-// checkChildrenRetyped returns an error unless a column gets its new type in all children, and in all their parents.
-func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction) error {
+// checkChildrenRetyped returns an error unless a column gets its new type in all children, and in all their parents. Like
+// PostgreSQL, it examines the children's identity columns before the users of the parent's column.
+func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction, typ *types.T) error {
 	if a.leavesChildren() {
 		return invalidDefinition("type of inherited column %q must be changed in child tables too", act.Name)
 	}
@@ -254,6 +255,11 @@ func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction) error {
 		for _, parent := range a.Txn.Catalog.ParentsOf(child) {
 			if _, _, ok := parent.ColumnByName(act.Name); ok && id != a.T.ID && !slices.Contains(tree, parent.ID) {
 				return invalidDefinition("cannot alter inherited column %q of relation %q", act.Name, child.Name)
+			}
+		}
+		if c, _, ok := child.ColumnByName(act.Name); ok && c.Identity != 0 {
+			if err := tabledef.IdentityType(typ); err != nil {
+				return err
 			}
 		}
 	}
@@ -313,7 +319,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
 			WithHint("You might need to add an explicit cast.")
 	}
-	if err := a.checkChildrenRetyped(act); err != nil {
+	if err := a.checkChildrenRetyped(act, typ); err != nil {
 		return err
 	}
 	if err := checkUnused(x, t, c); err != nil {
@@ -506,14 +512,17 @@ func (a *Alteration) checkRetyped() error {
 				return err
 			}
 		}
-		if err := a.checkRetypedBelow(c.Name); err != nil {
+		tables, err := a.checkRetypedBelow(c.Name)
+		if err != nil {
 			return err
 		}
-		for _, k := range t.Checks {
-			if slices.Contains(k.Expr.Columns, c.Num) {
-				if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
-					return err
-				}
+		// PostgreSQL defines the table's own constraints again, then those of its descendants, and then the keys that reference it.
+		if slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return slices.Contains(fk.Columns, c.Num) }) {
+			tables = nil
+		}
+		for _, one := range slices.Insert(tables, 0, t) {
+			if err := (&Alteration{Txn: x, T: one}).rebindChecksOf(c.Name); err != nil {
+				return err
 			}
 		}
 		if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
@@ -523,18 +532,32 @@ func (a *Alteration) checkRetyped() error {
 	return nil
 }
 
+// rebindChecksOf returns an error if a check that uses a column does not fit the present types.
+func (a *Alteration) rebindChecksOf(column string) error {
+	c, _, _ := a.T.ColumnByName(column)
+	for _, k := range a.T.Checks {
+		if slices.Contains(k.Expr.Columns, c.Num) {
+			if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // checkRetypedBelow returns an error if a descendant's views or indexes prevent the new type of a column. The recursion finds this too,
 // but PostgreSQL reports such a fault before that of any table's constraint. It visits the tables by level, and then by age. If the
-// statement drops something, the descendants may still lose the users of the column.
-func (a *Alteration) checkRetypedBelow(column string) error {
+// statement drops something, the descendants may still lose the users of the column. The result has copies of the descendants
+// with the new types.
+func (a *Alteration) checkRetypedBelow(column string) (retyped []*catalog.Table, _ error) {
 	if a.cause == FromParent || a.drops {
-		return nil
+		return nil, nil
 	}
 	x, queue := a.Txn, slices.Sorted(slices.Values(a.T.ChildrenOf()))
 	for i := 0; i < len(queue); i++ {
 		child := x.Catalog.Table(queue[i])
 		if child == nil {
-			return change.ErrUnreadableChild(queue[i])
+			return nil, change.ErrUnreadableChild(queue[i])
 		}
 		for _, id := range slices.Sorted(slices.Values(child.ChildrenOf())) {
 			if len(child.InheritedBy) == 0 || !slices.Contains(queue, id) {
@@ -552,10 +575,10 @@ func (a *Alteration) checkRetypedBelow(column string) error {
 			continue
 		}
 		if err := checkUnused(x, child, own); err != nil {
-			return err
+			return nil, err
 		}
 		if err := keepCasts(x, x.Catalog.Table(child.ID), child, own.Num); err != nil {
-			return err
+			return nil, err
 		}
 		for ix := range child.AllIndexes {
 			for _, e := range expressionsOf(ix) {
@@ -563,12 +586,13 @@ func (a *Alteration) checkRetypedBelow(column string) error {
 					continue
 				}
 				if _, err := x.BindStored(child, "index expressions", e.SQL); err != nil {
-					return err
+					return nil, err
 				}
 			}
 		}
+		retyped = append(retyped, child)
 	}
-	return nil
+	return retyped, nil
 }
 
 // retypeKey adapts a key column of an index to the new type and collation of its column.
