@@ -442,10 +442,14 @@ func newKeyColumns(x *change.Txn, fk *catalog.ForeignKey, from, to *catalog.Colu
 
 // CheckKeyTypes returns an error if a foreign key that contains c does not fit its new type.
 func CheckKeyTypes(x *change.Txn, t *catalog.Table, c *catalog.Column) error {
+	below := func(other *catalog.Table) bool { return other.ID != t.ID && x.Catalog.IsOrInherits(other.ID, t.ID) }
 	check := func(from *catalog.Table, fk *catalog.ForeignKey, to *catalog.Table) error {
 		for i, n := range fk.Columns {
 			a, b := from.Column(n), to.Column(fk.RefColumns[i])
 			if a != c && b != c {
+				continue
+			}
+			if a.Name == b.Name && (below(from) || below(to)) { // the descendant gets the same type later, and checks the key then
 				continue
 			}
 			if err := newKeyColumns(x, fk, a, b); err != nil {

@@ -137,3 +137,14 @@ alter table elder alter n type numeric;
 do $$ begin alter table elder alter id type text; exception when undefined_function then raise notice 'the check'; end $$;
 alter table younger drop constraint younger_id_check;
 alter table elder alter id type text;
+
+-- Both ends of a foreign key between a parent and its child get the new type.
+create table senior (id int primary key);
+create table junior (unique (id), foreign key (id) references senior) inherits (senior);
+insert into senior values (1);
+insert into junior values (1);
+alter table senior add foreign key (id) references junior (id);
+alter table senior alter id type text;
+alter table senior alter id type int using id::int + 1;
+insert into junior values (7);
+select id from senior;
