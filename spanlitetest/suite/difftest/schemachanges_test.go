@@ -165,18 +165,25 @@ const recountParents = `
 var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint|` +
 	`enforceability conflicts with constraint "\w+_\d+"`)
 
-// forgetsNotNull reports whether PostgreSQL has refused a new primary key because the same statement drops NOT NULL. It decides before
-// the drop that the key needs no new constraint. The two actions succeed as separate statements, and together in Spanlite.
-func forgetsNotNull(sql string, err error) bool {
-	return severalActions.MatchString(sql) && strings.Contains(sql, " drop ") && strings.HasPrefix(describeError(err), "42P16 @0 primary key column ")
+// misordersActions reports whether PostgreSQL has refused actions that succeed as separate statements, and together in Spanlite. It
+// decides that a new primary key needs no NOT NULL before it drops that constraint. It also drops a child's column before it drops the
+// default or expression of that column.
+func misordersActions(sql string, err error) bool {
+	text := describeError(err)
+	if m := dropsTwice.FindStringSubmatch(sql); m != nil && strings.HasPrefix(text, `42703 @0 column "`+m[1]+`" of relation`) {
+		return slices.Contains(strings.Split(strings.ReplaceAll(m[2], " cascade", ""), " , "), "drop "+m[1])
+	}
+	return severalActions.MatchString(sql) && strings.Contains(sql, " drop ") && strings.HasPrefix(text, "42P16 @0 primary key column ")
 }
+
+var dropsTwice = regexp.MustCompile(` alter (\w+) drop (?:default|expression) , (.*)`)
 
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
 	want := r.postgres.run(ctx, sql, simple)
-	if postgresFaults.MatchString(describeError(want.err)) || forgetsNotNull(sql, want.err) {
+	if postgresFaults.MatchString(describeError(want.err)) || misordersActions(sql, want.err) {
 		return want.err
 	}
 	got := r.spanlite.run(ctx, sql, simple)
