@@ -441,7 +441,20 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 			return sqlstate.New(sqlstate.FeatureNotSupported, "cannot attach table %q as a partition because it is referenced by foreign key %q", old.Name, fk.Name)
 		}
 	}
-	if a, err = alteration(x, old.ID); err != nil {
+	return attachForeignKeys(x, parent, old.ID)
+}
+
+// attachForeignKeys gives an attached table and its partitions their parts of the parent's foreign keys. As in PostgreSQL, the rows
+// must satisfy a new part even if the key is NOT VALID. The part stays NOT VALID.
+func attachForeignKeys(x *change.Txn, parent *catalog.Table, id catalog.ID) error {
+	existed := map[catalog.ID]bool{}
+	for _, t := range x.Catalog.WithChildren(x.Catalog.Table(id)) {
+		for _, fk := range t.ForeignKeys {
+			existed[fk.OID] = true
+		}
+	}
+	a, err := alteration(x, id)
+	if err != nil {
 		return err
 	}
 	if err := a.inheritForeignKeys(parent); err != nil {
@@ -450,7 +463,20 @@ func attachPartition(x *change.Txn, id catalog.ID, act *ast.AlterAction, evaluat
 	if err := a.finish(); err != nil {
 		return err
 	}
-	return PassDown(x, a.old)
+	if err := PassDown(x, a.old); err != nil {
+		return err
+	}
+	return x.EachLeaf(x.Catalog.Table(id), func(t *catalog.Table) error {
+		for _, fk := range t.ForeignKeys {
+			if existed[fk.OID] || !fk.NotValid || fk.NotEnforced {
+				continue
+			}
+			if err := backfill.ValidateForeignKey(x.Ctx, x.Rows(), t, &fk); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func notPartitioned(t *catalog.Table) error {

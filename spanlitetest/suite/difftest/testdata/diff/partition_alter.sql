@@ -91,3 +91,19 @@ alter table only lone drop constraint lone_pkey cascade, drop constraint lone_b_
 reset client_min_messages;
 select * from lone_keys order by 1, 2;
 insert into lone values (1, 7, 1), (1, 7, 1), (3, 7, 1), (3, 7, 1);
+
+-- ATTACH verifies the rows for a NOT VALID foreign key, unless the table has its own, or the key is not enforced.
+create table lax_ref (id int primary key);
+create table lax (id int, a int) partition by list (id);
+alter table lax add constraint lax_a foreign key (a) references lax_ref not valid, add constraint lax_id foreign key (id) references lax_ref not enforced;
+create table lax1 as select 1 as id, 5 as a;
+create table lax2 (id int, a int) partition by list (id);
+create table lax3 partition of lax2 default;
+insert into lax2 values (2, 6);
+alter table lax attach partition lax1 for values in (1);
+alter table lax attach partition lax2 for values in (2);
+alter table lax1 add constraint lax_own foreign key (a) references lax_ref not valid;
+alter table lax attach partition lax1 for values in (1);
+insert into lax_ref values (6);
+alter table lax attach partition lax2 for values in (2);
+select conrelid::regclass::text, conname, convalidated from pg_constraint where confrelid = 'lax_ref'::regclass order by 1, 2;
