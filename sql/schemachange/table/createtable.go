@@ -215,7 +215,8 @@ func Finish(x *change.Txn, t *catalog.Table, cols []*tabledef.NewColumn, constra
 		if err := tabledef.AddKey(x, t, k); err != nil {
 			return err
 		}
-		for i := 0; i < len(k.Columns) && k.Kind == ast.ConstraintPrimaryKey; i++ {
+		// LIKE copies the NOT NULL constraints of a key itself, and they may be NO INHERIT.
+		for i := 0; i < len(k.Columns) && k.Kind == ast.ConstraintPrimaryKey && k.Pos != ast.NoPos; i++ {
 			notNulls = append(notNulls, tabledef.NotNullOn(k.Columns[i].Text))
 		}
 	}

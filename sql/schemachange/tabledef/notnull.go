@@ -21,7 +21,8 @@ func NotNullOn(column string) *ast.TableConstraint {
 // columnNotNull merges the clauses of a column's definition into one NOT NULL constraint. It returns nil if there is none.
 func columnNotNull(t *catalog.Table, def *ast.ColumnDef, serial bool) (*ast.TableConstraint, error) {
 	implies := func(k *ast.ColumnConstraint) bool {
-		return k.Kind == ast.ConstraintIdentity || k.Kind == ast.ConstraintPrimaryKey
+		copied := k.Pos == ast.NoPos // by LIKE, together with the NOT NULL constraint, which may be NO INHERIT
+		return k.Kind == ast.ConstraintIdentity && !copied || k.Kind == ast.ConstraintPrimaryKey
 	}
 	var merged *ast.TableConstraint
 	if serial || slices.ContainsFunc(def.Constraints, implies) {

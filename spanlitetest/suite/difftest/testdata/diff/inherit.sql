@@ -282,3 +282,12 @@ SELECT * FROM p ORDER BY id;
 COMMIT;
 SELECT * FROM p;
 DROP TABLE p CASCADE;
+
+-- LIKE copies a primary key whose NOT NULL constraint is NO INHERIT.
+CREATE TABLE model (id int PRIMARY KEY);
+ALTER TABLE model ALTER CONSTRAINT model_id_not_null NO INHERIT;
+CREATE TABLE model_copy (LIKE model INCLUDING ALL);
+SELECT conname, connoinherit FROM pg_constraint WHERE conrelid = 'model_copy'::regclass ORDER BY 1;
+ALTER TABLE model ALTER id ADD GENERATED ALWAYS AS IDENTITY;
+CREATE TABLE model_identity (LIKE model INCLUDING IDENTITY);
+SELECT conname, connoinherit FROM pg_constraint WHERE conrelid = 'model_identity'::regclass ORDER BY 1;
