@@ -357,6 +357,9 @@ func (a *Alteration) finish() error {
 		}
 	}
 	for _, k := range a.references {
+		if a.only && t.Partitioned() { // checkAddConstraint does not see the key of a new column
+			return errOnlyForeignKey(t, k)
+		}
 		fk, err := tabledef.AddForeignKey(x, t, k)
 		if err != nil {
 			return err

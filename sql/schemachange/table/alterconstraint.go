@@ -24,9 +24,13 @@ func checkAddConstraint(a *Alteration, act *ast.AlterAction, p position) error {
 	case k.Kind == ast.ConstraintCheck && k.NoInherit:
 		return invalidDefinition("cannot add NO INHERIT constraint to partitioned table %q", t.Name)
 	case k.Kind == ast.ConstraintForeignKey && p.only:
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot use ONLY for foreign key on partitioned table %q referencing relation %q", t.Name, k.References.Table.Name)
+		return errOnlyForeignKey(t, k)
 	}
 	return nil
+}
+
+func errOnlyForeignKey(t *catalog.Table, k *ast.TableConstraint) error {
+	return sqlstate.New(sqlstate.WrongObjectType, "cannot use ONLY for foreign key on partitioned table %q referencing relation %q", t.Name, k.References.Table.Name)
 }
 
 func errChildrenToo() *sqlstate.Error {

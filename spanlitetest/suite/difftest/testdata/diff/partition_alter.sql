@@ -107,3 +107,7 @@ alter table lax attach partition lax1 for values in (1);
 insert into lax_ref values (6);
 alter table lax attach partition lax2 for values in (2);
 select conrelid::regclass::text, conname, convalidated from pg_constraint where confrelid = 'lax_ref'::regclass order by 1, 2;
+
+-- ONLY also excludes the foreign key of a new column.
+create table barren (id int) partition by list (id);
+alter table only barren add a int references lax_ref;
