@@ -165,25 +165,40 @@ const recountParents = `
 var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint|` +
 	`enforceability conflicts with constraint "\w+_\d+"`)
 
-// misordersActions reports whether PostgreSQL has refused actions that succeed as separate statements, and together in Spanlite. It
-// decides that a new primary key needs no NOT NULL before it drops that constraint. It also drops a child's column before it drops the
-// default or expression of that column.
-func misordersActions(sql string, err error) bool {
-	text := describeError(err)
-	if m := dropsTwice.FindStringSubmatch(sql); m != nil && strings.HasPrefix(text, `42703 @0 column "`+m[1]+`" of relation`) {
-		return slices.Contains(strings.Split(strings.ReplaceAll(m[2], " cascade", ""), " , "), "drop "+m[1])
-	}
-	return severalActions.MatchString(sql) && strings.Contains(sql, " drop ") && strings.HasPrefix(text, "42P16 @0 primary key column ")
+// statementFaults has more such refusals. An entry applies if the error matches, and the statement has the action. In that pattern, $1 and
+// $2 are the submatches of the error.
+var statementFaults = []struct {
+	err    *regexp.Regexp
+	action string
+}{
+	// PostgreSQL examines the NOT NULL constraints of a new primary key before the same statement drops them.
+	{regexp.MustCompile(`^42P16 @0 primary key column "(\w+)"`), `drop constraint|alter $1 drop not null`},
+	{regexp.MustCompile(`^55000 @0 cannot create primary key on column "(\w+)" DETAIL: The constraint "(\w+)"`), `drop constraint $2|alter $1 drop not null`},
+	// It drops a child's column together with the parent's, and runs the child's earlier actions only then.
+	{regexp.MustCompile(`^42703 @0 column "(\w+)" of relation`), `alter $1 drop (default|expression) ,.* drop $1`},
+	// It rebuilds the indexes of a column by dropping them, which it forbids for a partition's part of an index.
+	{regexp.MustCompile(`^2BP01 @0 cannot drop index \w+ because index`), `set expression`},
 }
 
-var dropsTwice = regexp.MustCompile(` alter (\w+) drop (?:default|expression) , (.*)`)
+// postgresFails reports whether PostgreSQL has refused a statement only through a fault of its own.
+func postgresFails(sql string, err error) bool {
+	text := describeError(err)
+	for _, f := range statementFaults {
+		if m := f.err.FindStringSubmatchIndex(text); m != nil {
+			if regexp.MustCompile(` (` + string(f.err.ExpandString(nil, f.action, text, m)) + `)\b`).MatchString(sql) {
+				return true
+			}
+		}
+	}
+	return postgresFaults.MatchString(text)
+}
 
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
 	want := r.postgres.run(ctx, sql, simple)
-	if postgresFaults.MatchString(describeError(want.err)) || misordersActions(sql, want.err) {
+	if postgresFails(sql, want.err) {
 		return want.err
 	}
 	got := r.spanlite.run(ctx, sql, simple)
