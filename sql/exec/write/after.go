@@ -58,6 +58,9 @@ func (r *State) queueWork(c *change) error {
 		return err
 	}
 	if c.moves() {
+		if err := c.from.w.mayLeave(c.via); err != nil { // as in PostgreSQL, the faults of the new row come first
+			return err
+		}
 		r.turn += turnsPerChange
 	}
 	return r.constraints.queueAncestorActions(c)

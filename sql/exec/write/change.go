@@ -31,6 +31,8 @@ type change struct {
 
 	// The pipeline sets the other fields.
 
+	// via is the partitioned table that has routed the row, if it moves.
+	via *catalog.Table
 	// oldXmin is the system column xmin of the old row, if a trigger reads it.
 	oldXmin uint32
 	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.

@@ -206,10 +206,7 @@ func (p *pipeline) leave(c *change) (leaves bool, err error) {
 	if top.w.t.ID == w.t.ID {
 		return false, w.withinBounds(c.row)
 	}
-	if err := w.mayLeave(top.w.t); err != nil {
-		return false, err
-	}
-	c.to, c.row = top, raised(w.levelOf(top.w.t).Ords, c.row)
+	c.via, c.to, c.row = top.w.t, top, raised(w.levelOf(top.w.t).Ords, c.row)
 	if p.batches || c.keysLocked {
 		return true, nil
 	}
