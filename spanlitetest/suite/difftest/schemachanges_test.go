@@ -138,19 +138,67 @@ func (r *schemaRound) step(sql string) error {
 	if err == nil || r.inBlock() || sql == "commit" {
 		r.script = append(r.script, sql)
 	}
+	if err == nil && dropsColumn.MatchString(sql) {
+		r.ask(recountParents)
+	}
 	return err
 }
 
+var dropsColumn = regexp.MustCompile(`^alter table .* drop ([a-z]|id|n\d+)\b`)
+
+// recountParents repairs PostgreSQL's catalog after DROP COLUMN. If a child keeps the column, its constraints and generated columns
+// still count the parent that has lost them. Nobody can drop them then, pg_dump omits them, and a new type removes them silently.
+const recountParents = `
+	with keys as (select k.oid, conrelid, connoinherit, contype, case contype when 'c' then conname else attname end as name
+		from pg_constraint k left join pg_attribute on attrelid = conrelid and attnum = conkey[1]
+		where contype in ('c', 'n') and connamespace = 'public'::regnamespace),
+	counts as (select k.oid, count(p.oid) as n from keys k join pg_inherits on inhrelid = k.conrelid
+		left join keys p on (p.conrelid, p.contype, p.name) = (inhparent, k.contype, k.name) and not p.connoinherit group by 1)
+	update pg_constraint k set coninhcount = n, conislocal = conislocal or n = 0 from counts where counts.oid = k.oid and n < coninhcount;
+	with counts as (select c.attrelid as rel, c.attnum as num, count(p.attnum) as n from pg_inherits join pg_attribute c on c.attrelid = inhrelid
+		left join pg_attribute p on (p.attrelid, p.attname) = (inhparent, c.attname) where c.attgenerated <> '' group by 1, 2)
+	update pg_attribute set attinhcount = n, attislocal = attislocal or n = 0 from counts where (rel, num) = (attrelid, attnum) and n < attinhcount`
+
 // postgresFaults matches the errors with which PostgreSQL refuses valid statements: a new foreign key to a child of the table, the
 // drop of a former partition's key once other tables inherit from it, and a new type if a partition has its own name for NOT NULL.
-var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint`)
+// It also lets a new foreign key conflict with an internal copy of another key, such as n1_2, although it could never adopt that copy.
+var postgresFaults = regexp.MustCompile(`being used by active queries|^42704 @0 constraint |cannot create not-null constraint|` +
+	`enforceability conflicts with constraint "\w+_\d+"`)
+
+// statementFaults has more such refusals. An entry applies if the error matches, and the statement has the action. In that pattern, $1 and
+// $2 are the submatches of the error.
+var statementFaults = []struct {
+	err    *regexp.Regexp
+	action string
+}{
+	// PostgreSQL examines the NOT NULL constraints of a new primary key before the same statement drops them.
+	{regexp.MustCompile(`^42P16 @0 primary key column "(\w+)"`), `drop constraint|alter $1 drop not null`},
+	{regexp.MustCompile(`^55000 @0 cannot create primary key on column "(\w+)" DETAIL: The constraint "(\w+)"`), `drop constraint $2|alter $1 drop not null`},
+	// It drops a child's column together with the parent's, and runs the child's earlier actions only then.
+	{regexp.MustCompile(`^42703 @0 column "(\w+)" of relation`), `alter $1 drop (default|expression) ,.* drop $1`},
+	// It rebuilds the indexes of a column by dropping them, which it forbids for a partition's part of an index.
+	{regexp.MustCompile(`^2BP01 @0 cannot drop index \w+ because index`), `set expression`},
+}
+
+// postgresFails reports whether PostgreSQL has refused a statement only through a fault of its own.
+func postgresFails(sql string, err error) bool {
+	text := describeError(err)
+	for _, f := range statementFaults {
+		if m := f.err.FindStringSubmatchIndex(text); m != nil {
+			if regexp.MustCompile(` (` + string(f.err.ExpandString(nil, f.action, text, m)) + `)\b`).MatchString(sql) {
+				return true
+			}
+		}
+	}
+	return postgresFaults.MatchString(text)
+}
 
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
 	want := r.postgres.run(ctx, sql, simple)
-	if postgresFaults.MatchString(describeError(want.err)) {
+	if postgresFails(sql, want.err) {
 		return want.err
 	}
 	got := r.spanlite.run(ctx, sql, simple)

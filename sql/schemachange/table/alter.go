@@ -193,7 +193,7 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 	if !stmt.Only && a.old.Partitioned() {
 		err = alterPartitions(x, stmt, a.old)
 	} else if a.old.Partitioned() && a.drops {
-		err = leavePartitions(x, id)
+		err = leavePartitions(x, stmt, a.old)
 	}
 	if err != nil {
 		return err
@@ -357,6 +357,9 @@ func (a *Alteration) finish() error {
 		}
 	}
 	for _, k := range a.references {
+		if a.only && t.Partitioned() { // checkAddConstraint does not see the key of a new column
+			return errOnlyForeignKey(t, k)
+		}
 		fk, err := tabledef.AddForeignKey(x, t, k)
 		if err != nil {
 			return err

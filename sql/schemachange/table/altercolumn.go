@@ -7,7 +7,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan/bind"
-	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -241,8 +240,9 @@ func checkColumnType(a *Alteration, act *ast.AlterAction, p position) error {
 	return atColumn(act, checkOwnColumn(a, act.Name, "alter", p))
 }
 
-// checkChildrenRetyped returns an error unless a column gets its new type in all children, and in all their parents.
-func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction) error {
+// checkChildrenRetyped returns an error unless a column gets its new type in all children, and in all their parents. Like
+// PostgreSQL, it examines the children's identity columns before the users of the parent's column.
+func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction, typ *types.T) error {
 	if a.leavesChildren() {
 		return invalidDefinition("type of inherited column %q must be changed in child tables too", act.Name)
 	}
@@ -255,6 +255,11 @@ func (a *Alteration) checkChildrenRetyped(act *ast.AlterAction) error {
 		for _, parent := range a.Txn.Catalog.ParentsOf(child) {
 			if _, _, ok := parent.ColumnByName(act.Name); ok && id != a.T.ID && !slices.Contains(tree, parent.ID) {
 				return invalidDefinition("cannot alter inherited column %q of relation %q", act.Name, child.Name)
+			}
+		}
+		if c, _, ok := child.ColumnByName(act.Name); ok && c.Identity != 0 {
+			if err := tabledef.IdentityType(typ); err != nil {
+				return err
 			}
 		}
 	}
@@ -314,7 +319,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		return sqlstate.New(sqlstate.DatatypeMismatch, "result of USING clause for column %q cannot be cast automatically to type %s", c.Name, typ.Plain()).
 			WithHint("You might need to add an explicit cast.")
 	}
-	if err := a.checkChildrenRetyped(act); err != nil {
+	if err := a.checkChildrenRetyped(act, typ); err != nil {
 		return err
 	}
 	if err := checkUnused(x, t, c); err != nil {
@@ -331,12 +336,10 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		}
 	}
 	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
-	if storedtree.AsText(typ) != typ && storedtree.AsText(c.Type) == c.Type {
-		if err := keepTextOperators(t, c.Num); err != nil {
-			return err
-		}
-	}
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
+	if err := keepCasts(x, a.old, t, c.Num); err != nil {
+		return err
+	}
 	a.redefineUsers(c)
 	if c.Default != nil && c.Identity == 0 {
 		if err := x.CheckDefault(c, c.Default.SQL); err != nil {
@@ -399,23 +402,42 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	return nil
 }
 
-// keepTextOperators keeps the meaning of the checks and indexes of a column that gets the type citext.
-func keepTextOperators(t *catalog.Table, column catalog.AttNum) (err error) {
-	keep := func(e *catalog.Expr) {
-		if e != nil && err == nil && slices.Contains(e.Columns, column) {
-			e.SQL, err = storedtree.KeepTextOperators(e.SQL, int16(column))
-		}
-	}
+// keepCasts adapts the checks, indexes and statistics that use a column to its new type. old has the former types.
+//
+// A stored tree has no implicit casts. So b / 2 would become an integer division if b changed from numeric to integer. PostgreSQL prints
+// the expression, here as b / (2)::numeric, and reads this text again. keepCasts does the same. It leaves an expression as it is if the
+// casts make no difference, so that the expression still matches one of another table that is written alike.
+func keepCasts(x *change.Txn, old, t *catalog.Table, column catalog.AttNum) error {
+	var all []*catalog.Expr
 	for i := range t.Checks {
-		keep(&t.Checks[i].Expr)
+		all = append(all, &t.Checks[i].Expr)
 	}
 	for ix := range t.AllIndexes {
-		keep(ix.Predicate)
-		for i := range ix.Columns {
-			keep(ix.Columns[i].Expr)
+		all = append(all, expressionsOf(ix)...)
+	}
+	for _, s := range t.Statistics {
+		for i := range s.Exprs {
+			all = append(all, &s.Exprs[i])
 		}
 	}
-	return err
+	text := x.Session.Definition
+	for _, e := range all {
+		if !slices.Contains(e.Columns, column) {
+			continue
+		}
+		tree, err := x.Session.PlanContext().Parser.ParseExpr(text(old, e.SQL))
+		if err != nil {
+			return change.WithoutPosition(err)
+		}
+		stored, uses, err := x.Analyze(old, tree, nil)
+		if err != nil {
+			return change.WithoutPosition(err)
+		}
+		if text(t, stored) != text(t, e.SQL) {
+			e.SQL, e.DependsOn = stored, change.DependOnAll(x.NamedIn(nil, stored), uses)
+		}
+	}
+	return nil
 }
 
 // checkUnused returns an error if an object that depends on a column prevents a new type.
@@ -490,14 +512,17 @@ func (a *Alteration) checkRetyped() error {
 				return err
 			}
 		}
-		if err := a.checkRetypedBelow(c.Name); err != nil {
+		tables, err := a.checkRetypedBelow(c.Name)
+		if err != nil {
 			return err
 		}
-		for _, k := range t.Checks {
-			if slices.Contains(k.Expr.Columns, c.Num) {
-				if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
-					return err
-				}
+		// PostgreSQL defines the table's own constraints again, then those of its descendants, and then the keys that reference it.
+		if slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return slices.Contains(fk.Columns, c.Num) }) {
+			tables = nil
+		}
+		for _, one := range slices.Insert(tables, 0, t) {
+			if err := (&Alteration{Txn: x, T: one}).rebindChecksOf(c.Name); err != nil {
+				return err
 			}
 		}
 		if err := tabledef.CheckKeyTypes(x, t, c); err != nil {
@@ -507,18 +532,32 @@ func (a *Alteration) checkRetyped() error {
 	return nil
 }
 
+// rebindChecksOf returns an error if a check that uses a column does not fit the present types.
+func (a *Alteration) rebindChecksOf(column string) error {
+	c, _, _ := a.T.ColumnByName(column)
+	for _, k := range a.T.Checks {
+		if slices.Contains(k.Expr.Columns, c.Num) {
+			if err := a.rebind(&backfill.Check{Name: k.Name}); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // checkRetypedBelow returns an error if a descendant's views or indexes prevent the new type of a column. The recursion finds this too,
 // but PostgreSQL reports such a fault before that of any table's constraint. It visits the tables by level, and then by age. If the
-// statement drops something, the descendants may still lose the users of the column.
-func (a *Alteration) checkRetypedBelow(column string) error {
+// statement drops something, the descendants may still lose the users of the column. The result has copies of the descendants
+// with the new types.
+func (a *Alteration) checkRetypedBelow(column string) (retyped []*catalog.Table, _ error) {
 	if a.cause == FromParent || a.drops {
-		return nil
+		return nil, nil
 	}
 	x, queue := a.Txn, slices.Sorted(slices.Values(a.T.ChildrenOf()))
 	for i := 0; i < len(queue); i++ {
 		child := x.Catalog.Table(queue[i])
 		if child == nil {
-			return change.ErrUnreadableChild(queue[i])
+			return nil, change.ErrUnreadableChild(queue[i])
 		}
 		for _, id := range slices.Sorted(slices.Values(child.ChildrenOf())) {
 			if len(child.InheritedBy) == 0 || !slices.Contains(queue, id) {
@@ -536,7 +575,10 @@ func (a *Alteration) checkRetypedBelow(column string) error {
 			continue
 		}
 		if err := checkUnused(x, child, own); err != nil {
-			return err
+			return nil, err
+		}
+		if err := keepCasts(x, x.Catalog.Table(child.ID), child, own.Num); err != nil {
+			return nil, err
 		}
 		for ix := range child.AllIndexes {
 			for _, e := range expressionsOf(ix) {
@@ -544,12 +586,13 @@ func (a *Alteration) checkRetypedBelow(column string) error {
 					continue
 				}
 				if _, err := x.BindStored(child, "index expressions", e.SQL); err != nil {
-					return err
+					return nil, err
 				}
 			}
 		}
+		retyped = append(retyped, child)
 	}
-	return nil
+	return retyped, nil
 }
 
 // retypeKey adapts a key column of an index to the new type and collation of its column.

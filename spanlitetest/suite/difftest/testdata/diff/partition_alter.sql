@@ -72,3 +72,42 @@ alter table dangling add foreign key (id) references target not valid;
 alter table target detach partition target1;
 do $$ begin alter table target detach partition target3; exception when foreign_key_violation then null; end $$;
 select relname, relispartition from pg_class where relname in ('target1', 'target3') order by 1;
+
+-- With ONLY, the partitions lose their parts of keys and foreign keys, and keep checks and NOT NULL constraints.
+create table lone_ref (id int primary key);
+create table lone (id int primary key, a int references lone_ref, b int not null check (b > 0), unique (id, b)) partition by list (id);
+create table lone1 partition of lone for values in (1);
+create table lone2 partition of lone for values in (2, 3) partition by list (id);
+create table lone3 partition of lone2 default;
+create table lone_user (id int references lone3);
+create view lone_keys as select conrelid::regclass::text, conname, conislocal, coninhcount from pg_constraint where conrelid::regclass::text ~ '^lone(\d?|_user)$';
+alter table only lone drop constraint lone_a_fkey;
+alter table only lone drop constraint lone_id_b_key, drop constraint lone_b_check, drop constraint if exists lone_none;
+select * from lone_keys order by 1, 2;
+do $$ begin alter table only lone drop constraint lone_pkey; exception when dependent_objects_still_exist then null; end $$;
+select * from lone_keys order by 1, 2;
+set client_min_messages = warning;
+alter table only lone drop constraint lone_pkey cascade, drop constraint lone_b_not_null, add unique (id, a);
+reset client_min_messages;
+select * from lone_keys order by 1, 2;
+insert into lone values (1, 7, 1), (1, 7, 1), (3, 7, 1), (3, 7, 1);
+
+-- ATTACH verifies the rows for a NOT VALID foreign key, unless the table has its own, or the key is not enforced.
+create table lax_ref (id int primary key);
+create table lax (id int, a int) partition by list (id);
+alter table lax add constraint lax_a foreign key (a) references lax_ref not valid, add constraint lax_id foreign key (id) references lax_ref not enforced;
+create table lax1 as select 1 as id, 5 as a;
+create table lax2 (id int, a int) partition by list (id);
+create table lax3 partition of lax2 default;
+insert into lax2 values (2, 6);
+alter table lax attach partition lax1 for values in (1);
+alter table lax attach partition lax2 for values in (2);
+alter table lax1 add constraint lax_own foreign key (a) references lax_ref not valid;
+alter table lax attach partition lax1 for values in (1);
+insert into lax_ref values (6);
+alter table lax attach partition lax2 for values in (2);
+select conrelid::regclass::text, conname, convalidated from pg_constraint where confrelid = 'lax_ref'::regclass order by 1, 2;
+
+-- ONLY also excludes the foreign key of a new column.
+create table barren (id int) partition by list (id);
+alter table only barren add a int references lax_ref;
