@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 )
 
@@ -39,6 +40,9 @@ type Config struct {
 
 	// StateStalled returns for how long the state engine has kept its callers waiting. It must not block. May be nil.
 	StateStalled func() time.Duration
+	// Backlog returns the delay of answers that the process's own load has caused since the last call. Other stores do not call this
+	// one sick for such a delay. Calls are not concurrent, and must not block. By default, there is no backlog.
+	Backlog func() time.Duration
 
 	// SegmentSize is the size of a log segment in bytes. Default 64 MB. 1 MB is suitable for an in-memory store.
 	SegmentSize int64
@@ -135,6 +139,8 @@ type EventListener struct {
 	// SupportLost is called when another store stops supporting this one, or its promise has expired. SupportGained is called
 	// when it supports this store again.
 	SupportLost, SupportGained func(store StoreID)
+	// HealthChanged is called when the state in the verdict on a store has changed.
+	HealthChanged func(store StoreID, v health.Verdict)
 	// SnapshotSent and SnapshotReceived are called when the transfer of a Raft snapshot ends.
 	SnapshotSent, SnapshotReceived func(s SnapshotEvent)
 	// LogTruncated is called when log segments have been deleted.
@@ -176,6 +182,9 @@ func (c Config) withDefaults() Config {
 	c.SnapshotRate = cmp.Or(c.SnapshotRate, 128<<20)
 	if c.Metrics == nil {
 		c.Metrics = new(Metrics)
+	}
+	if c.Backlog == nil {
+		c.Backlog = func() time.Duration { return 0 }
 	}
 	if c.ReserveSnapshot == nil {
 		c.ReserveSnapshot = func(SnapshotMeta) (func(), error) { return func() {}, nil }

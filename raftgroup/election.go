@@ -45,8 +45,8 @@ func (g *Group) supportWithdrawn() {
 }
 
 // rank returns this replica's place in the order in which the followers of a dead leader campaign. The order depends on the group
-// id, so that different stores take over the leaderships of a dead store. Non-voters rank last. The rank depends only on the
-// configuration. If it depended on which stores seem alive, two replicas could both rank first and split the votes.
+// id, so that different stores take over the leaderships of a dead store. Non-voters and sick stores rank last. Otherwise, the
+// rank depends only on the configuration. If it depended on which stores seem alive, two replicas could both rank first and split the votes.
 func (g *Group) rank() int {
 	var voters []ReplicaID
 	lead := ReplicaID(g.lead)
@@ -59,7 +59,7 @@ func (g *Group) rank() int {
 		}
 	}
 	own := slices.Index(voters, g.replica)
-	if own < 0 {
+	if own < 0 || g.h.sick(g.h.cfg.Store) {
 		return len(voters) + 1
 	}
 	return (own + int(uint64(g.id)%uint64(len(voters)))) % len(voters)

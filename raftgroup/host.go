@@ -11,6 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 	"github.com/spanlite/spanlite/raftgroup/storeliveness"
 	"github.com/spanlite/spanlite/raftgroup/transport"
@@ -25,6 +26,7 @@ type Host struct {
 	cfg      Config
 	log      *logstore.Log
 	liveness *storeliveness.Manager // nil for a store without transport
+	health   *health.Monitor
 
 	mu struct {
 		sync.RWMutex
@@ -39,8 +41,9 @@ type Host struct {
 	// inflight limits the bytes of proposals in flight, for all groups together.
 	inflight budget
 	// inbox is the size of the messages in all mailboxes, in bytes.
-	inbox    atomic.Int64
-	disk     diskWatch
+	inbox atomic.Int64
+	// syncs has the syncs of the log since the last heartbeat.
+	syncs    meter
 	throttle throttle
 
 	sends, receives chan struct{}
@@ -77,7 +80,7 @@ func NewHost(cfg Config) (*Host, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	h := &Host{cfg: cfg, closing: make(chan struct{}), creating: make(chan struct{}, 1)}
+	h := &Host{cfg: cfg, health: health.NewMonitor(cfg.Store), closing: make(chan struct{}), creating: make(chan struct{}, 1)}
 	h.mu.groups = map[GroupID]*Group{}
 	h.mu.disowned = map[GroupID]disowned{}
 	h.inflight.limit = int64(cfg.MaxStoreInflightBytes)
@@ -110,8 +113,9 @@ func NewHost(cfg Config) (*Host, error) {
 			Persist:   func(state []byte) error { return log.Sync(log.SetBlob(livenessBlob, state)) },
 			Withdrawn: h.supportWithdrawn,
 			Lost:      h.supportLost, Gained: h.supportGained,
-			Impaired: h.Impaired, DiskDelay: h.disk.reported,
-			Payload: cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
+			Impaired: h.Impaired, Report: h.completeReport, OnAnswer: h.health.NoteAnswer,
+			OnReport: func(from StoreID, r health.Report) { h.health.NoteReport(h.elapsed(), from, r) },
+			Payload:  cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
 			Fatal: h.onFatal,
 		}, log.Blobs()[livenessBlob])
 		if err != nil {
@@ -128,12 +132,16 @@ func (h *Host) Impaired() bool {
 	if h.cfg.StateStalled != nil {
 		stalled = max(stalled, h.cfg.StateStalled())
 	}
-	return stalled > h.cfg.StallTime && stalled > h.starvation() || h.cfg.Clock.Impaired()
+	return stalled > h.cfg.StallTime && stalled > starvedFactor*h.liveness.Lateness() || h.cfg.Clock.Impaired()
 }
+
+// starvedFactor is the ratio between the delays that a lack of processor time may cause for a sync and for a heartbeat. A goroutine
+// that returns from a sync waits for a processor, as a heartbeat does.
+const starvedFactor = 4
 
 func (h *Host) noteSync(took time.Duration, entries int) {
 	h.cfg.Metrics.noteSync(took, entries)
-	h.disk.syncs.note(took)
+	h.syncs.note(took)
 	h.throttle.syncs.note(took)
 }
 
@@ -184,7 +192,7 @@ func (h *Host) keepTime() {
 			return
 		}
 		h.letGoOfDisowned()
-		h.shedLeases()
+		h.relieveSickStores()
 		before := appended
 		appended = h.log.Appended()
 		m := h.cfg.Metrics
@@ -196,10 +204,16 @@ func (h *Host) keepTime() {
 }
 
 // keepAlive sends the heartbeats of the store. It has its own goroutine, so that no other work delays them.
+//
+// Heartbeats also measure the health of other stores. A CPU quota stops a process for a part of each 100 ms, and heartbeats at
+// multiples of 200 ms could miss this part each time. So their interval is a little shorter, unless the store is alone.
 func (h *Host) keepAlive() {
 	for {
-		next := tick.After(h.cfg.SupportInterval)
-		h.disk.sample(h.log.Syncing(), h.starvation())
+		interval := h.cfg.SupportInterval
+		if !h.cfg.Clock.Alone() {
+			interval -= interval / 16
+		}
+		next := tick.After(interval)
 		h.liveness.Beat()
 		select {
 		case <-next:

@@ -18,7 +18,7 @@ type Metrics struct {
 	Campaigns         atomic.Int64 `help:"Elections that replicas of this store have started."`
 	ElectionsWon      atomic.Int64 `help:"Elections that replicas of this store have won."`
 	LeasesLost        atomic.Int64 `help:"Leases that have ended without a transfer."`
-	LeasesShed        atomic.Int64 `help:"Lease transfers that this store has started because its disk is slow."`
+	LeasesShed        atomic.Int64 `help:"Lease transfers that this store has started because it is sick."`
 	SupportWithdrawn  atomic.Int64 `help:"How often this store has stopped supporting another."`
 	SupportLost       atomic.Int64 `help:"How often another store has stopped supporting this one."`
 	SnapshotsSent     atomic.Int64 `help:"Raft snapshots sent completely."`

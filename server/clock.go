@@ -21,7 +21,7 @@ func newSynchronizer(c *cluster) *timesync.Synchronizer {
 			v := timesync.View{Regions: map[keys.StoreID]string{c.identity.Store: ""}}
 			for _, r := range c.registry.Records() {
 				if r.State != liveness.Decommissioned {
-					v.Regions[r.Store] = regionOf(r.Locality)
+					v.Regions[r.Store] = r.Locality.Region()
 				}
 			}
 			if r := c.store.Replica(keys.MetaRangeID); r != nil {
@@ -32,15 +32,6 @@ func newSynchronizer(c *cluster) *timesync.Synchronizer {
 			return v
 		},
 	})
-}
-
-func regionOf(l liveness.Locality) string {
-	for _, tier := range l {
-		if tier.Key == "region" {
-			return tier.Value
-		}
-	}
-	return ""
 }
 
 // otherSnapshots implements txn.OtherSnapshots.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql"
@@ -123,7 +124,7 @@ func secureHeaders(h http.Handler) http.Handler {
 	})
 }
 
-// serveHealth answers 200 if the node is ready, can write its audit log, has a valid certificate, can read range 1 and has a
+// serveHealth answers 200 if the node is ready and not sick, can write its audit log, has a valid certificate, can read range 1 and has a
 // catalog lease. With ?live=1, it answers 200 as soon as the process runs.
 func (cl *clients) serveHealth(w http.ResponseWriter, r *http.Request) {
 	if !r.URL.Query().Has("live") {
@@ -155,6 +156,8 @@ func (g *gateway) health(ctx context.Context) error {
 		return p.notReady()
 	case p.draining.Load():
 		return errDraining
+	case g.cluster.store.Host().Liveness().Health().Verdict(g.cluster.identity.Store).State == health.Sick:
+		return errors.New("this node is sick: it answers much more slowly than the other nodes; run 'spanlite doctor'")
 	}
 	if err := g.audit.Err(); err != nil {
 		return err

@@ -161,7 +161,7 @@ func (c *cluster) raftConfig(inMemory bool) raftgroup.Config {
 	raft := raftgroup.Config{
 		FS: f.data, Dir: f.fs.PathJoin(f.dir, "log"), SnapshotDir: f.fs.PathJoin(f.dir, "snapshots"), Metrics: c.raftMetrics,
 		Timing: raftgroup.Timing{SupportDuration: supportDuration, SupportInterval: supportInterval},
-		Events: c.raftEvents(), LivenessPayload: c.time.Reading, OnLivenessPayload: c.time.Receive,
+		Events: c.raftEvents(), LivenessPayload: c.time.Reading, OnLivenessPayload: c.time.Receive, Backlog: c.proc.cfg.Processors.Backlog,
 	}
 	if inMemory {
 		raft.SegmentSize, raft.CacheBytes = 1<<20, 2<<20

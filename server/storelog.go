@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/clusterwatch"
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/events"
@@ -62,9 +63,24 @@ func (c *cluster) raftEvents() raftgroup.EventListener {
 			p.log.Info(c.withNodeNames(s) + cause + ", so other nodes take over its leases")
 			c.dialer.Suspect()
 		},
+		HealthChanged: c.logHealth,
 		SnapshotReceived: func(e raftgroup.SnapshotEvent) {
 			p.log.Debug("Raft snapshot received", "range", e.Group, "from", c.withNodeNames(e.Peer.Store), "bytes", e.Bytes, "took", e.Took, "error", e.Err)
 		},
+	}
+}
+
+// logHealth implements raftgroup.EventListener.HealthChanged.
+func (c *cluster) logHealth(s keys.StoreID, v health.Verdict) {
+	node, _ := c.registry.StoreNode(s)
+	switch about := events.About(events.Node, node); v.State {
+	case health.Sick:
+		c.commonLog().Warn(node.String()+" is sick: it answers much more slowly than the other nodes, which take over its leases; run 'spanlite doctor'",
+			about, "delay", v.Delay.Round(time.Millisecond))
+	case health.Recovering:
+		c.commonLog().Info(node.String()+" is no longer sick, but gets no leases yet", about, "for", v.Left)
+	case health.Well:
+		c.proc.log.Info(node.String() + " gets leases again")
 	}
 }
 

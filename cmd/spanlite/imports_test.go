@@ -40,9 +40,10 @@ var mayImport = []struct{ pkg, may string }{
 
 	// Raft groups. They know bytes and members, not keys.
 	{"raftgroup/logstore", ""},
-	{"raftgroup/storeliveness", ""},
+	{"raftgroup/health", ""},
+	{"raftgroup/storeliveness", "raftgroup/health"},
 	{"raftgroup/transport", ""},
-	{"raftgroup", "raftgroup/logstore raftgroup/storeliveness raftgroup/transport"},
+	{"raftgroup", "raftgroup/health raftgroup/logstore raftgroup/storeliveness raftgroup/transport"},
 
 	// The key-value store. It never imports txn or sql.
 	{"kv", ""},
@@ -61,7 +62,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"kv/recovery", "kv kv/storage"},
 	{"kv/replica", "kv kv/latch kv/mvcc kv/outcome kv/storage kv/tscache raftgroup"},
 	{"kv/branch", "kv"},
-	{"kv/store", "kv kv/affinity kv/branch kv/liveness kv/mvcc kv/placement kv/recovery kv/replica kv/storage raftgroup"},
+	{"kv/store", "kv kv/affinity kv/branch kv/liveness kv/mvcc kv/placement kv/recovery kv/replica kv/storage raftgroup raftgroup/health"},
 	{"kv/dist", "kv"},
 	{"kv/changes", "kv"},
 	{"kv/rpc", "kv kv/dist kv/replica kv/storage kv/store"},
@@ -231,7 +232,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/catchup", "kv"},
 	{"server/roster", "kv kv/liveness kv/storage server/peer"},
 	{"server/upgrade", "kv kv/liveness kv/storage server/peer"},
-	{"server", "server/standby kv/encryption server/census server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/roster server/catchup server/upgrade server/wakeup server/login"},
+	{"server", "server/standby kv/encryption server/census server/backup server/changefeed server/clusterwatch server/console/backend server/doctor server/events server/history server/keyname server/logfile server/metrics server/objectstore server/report server/schemalock server/tracing kv/... raftgroup raftgroup/health raftgroup/transport txn/... sql/... pgwire server/backupjob server/clock server/locks server/peer server/retention server/roster server/catchup server/upgrade server/wakeup server/login"},
 	{".", "kv/encryption pgwire pgwire/client server server/console/backend server/objectstore"},
 	{"spanlitetest", "."},
 	{"spanlitetest/cluster/network", "kv"},

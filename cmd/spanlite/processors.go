@@ -33,6 +33,7 @@ func addSpareProcessors() {
 // has a limit of its own.
 func processors() server.Processors {
 	p := server.Processors{Count: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), Times: cpuTimes}
+	p.Backlog = (&backlogWatch{processors: p.Count}).backlog
 	limited := p.Count < runtime.NumCPU()
 	identity, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil || limited && os.Getenv("GOMAXPROCS") != "" {

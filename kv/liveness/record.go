@@ -145,3 +145,13 @@ func (r *Record) Decode(src []byte) error {
 func appendString(dst []byte, s string) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(len(s))), s...)
 }
+
+// Region returns the value of the tier "region", or "".
+func (l Locality) Region() string {
+	for _, tier := range l {
+		if tier.Key == "region" {
+			return tier.Value
+		}
+	}
+	return ""
+}

@@ -144,7 +144,7 @@ type Store struct {
 	Alive, Dead bool
 	// CoolingDown is true if the store gets no leases or replicas for balance. It has been up for less than Cooldown, or it is Slow.
 	CoolingDown bool
-	// Slow is true if the store's disk is much slower than that of another store. The store would pass leases on at once.
+	// Slow is true if the store is sick or recovering (package health). It must get no leases.
 	Slow bool
 	Load liveness.Load
 }

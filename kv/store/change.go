@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // maxLag is the number of entries that a replica may be behind and still count as up to date. Raft can send this many entries at
@@ -99,7 +100,7 @@ func (s *Store) stores() []placement.Store {
 			list[i].Load.CPU = s.loads.total()
 		}
 		if list[i].Store != s.id.Store {
-			if s.host.Liveness().StoreSlow(list[i].Store) {
+			if s.host.Liveness().Health().Verdict(list[i].Store).State != health.Well {
 				list[i].CoolingDown, list[i].Slow = true, true
 			}
 			continue

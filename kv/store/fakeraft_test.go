@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 type fakeNet struct {
@@ -139,7 +140,7 @@ func (h *fakeHost) CommitLogs([]keys.RangeID) error { return errors.ErrUnsupport
 func (h *fakeHost) StoreSilent(keys.StoreID) bool             { return false }
 func (h *fakeHost) Impaired() bool                            { return false }
 func (h *fakeHost) StoreImpaired(keys.StoreID) bool           { return false }
-func (h *fakeHost) StoreSlow(keys.StoreID) bool               { return false }
+func (h *fakeHost) Health() *health.Monitor                   { return health.NewMonitor(0) }
 func (h *fakeHost) SupportBy(keys.StoreID) *raftgroup.Support { return nil }
 func (h *fakeHost) Withdrew(keys.StoreID, uint64) bool        { return false }
 

@@ -4,6 +4,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // Host has the methods of a raftgroup.Host that a store needs. Tests and simulations can replace it (Config.NewHost).
@@ -31,7 +32,7 @@ type Liveness interface {
 	StoreSilent(id keys.StoreID) bool
 	StoreImpaired(id keys.StoreID) bool
 	Impaired() bool
-	StoreSlow(id keys.StoreID) bool
+	Health() *health.Monitor
 	SupportBy(id keys.StoreID) *raftgroup.Support
 	Withdrew(id keys.StoreID, epoch uint64) bool
 }

@@ -14,11 +14,13 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/placement"
 	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/tick"
 	"github.com/spanlite/spanlite/raftgroup"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // Store manages all replicas of one engine. It is safe for concurrent use.
@@ -486,11 +488,16 @@ func (s *Store) ClusterChanged() {
 	if s.cluster.Load() == nil {
 		return
 	}
+	members := map[keys.StoreID]health.Member{}
 	for _, n := range s.cfg.Registry.Snapshot() {
 		if n.Store != s.id.Store {
 			s.host.Liveness().WatchStore(n.Store, n.Gateway)
 		}
+		if n.State != liveness.Decommissioned {
+			members[n.Store] = health.Member{Diskless: n.Gateway, Region: n.Locality.Region()}
+		}
 	}
+	s.host.Liveness().Health().SetMembers(members)
 	s.table.each(func(id keys.RangeID, h *handle) bool {
 		if h.leased.Load() {
 			s.queues.replicate.add(id)

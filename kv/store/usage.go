@@ -15,6 +15,8 @@ type Processors struct {
 	// Times returns how long the threads of the process have run, and how long they have waited for a processor. If it is nil or
 	// returns zeros, placement.Config.BusyLoad applies.
 	Times func() (ran, waited time.Duration)
+	// Backlog is raftgroup.Config.Backlog.
+	Backlog func() time.Duration
 	// Machine is the same for nodes that share their processors, or 0.
 	Machine uint64
 	// Spend is called with the estimated CPU time of each batch, so that a test in virtual time can simulate processors. It may block.

@@ -16,6 +16,7 @@
 //     heartbeat from the other side. If this time is too old, the other side grants nothing. So a leader loses its support if
 //     the network works in one direction only.
 //   - A store keeps an expired promise for some time if heartbeats have recently been late, unless their connection has ended.
+//   - A store may refuse to renew its support (Manager.Refuse). It never shortens a promise.
 //
 // The idea of "fortified" leaders, which rely on support between stores, comes from CockroachDB's technical note on store
 // liveness. The epochs come from CockroachDB's node liveness.
@@ -32,6 +33,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // Config configures a Manager.
@@ -54,8 +56,11 @@ type Config struct {
 	// Impaired reports whether this store cannot do the work of a leader at the moment. It then asks for no support if another
 	// store could do this work. May be nil.
 	Impaired func() bool
-	// DiskDelay returns Report.DiskDelay. May be nil.
-	DiskDelay func() time.Duration
+	// Report completes the report for the next heartbeats, which has only its Pause. Calls are not concurrent. On the other stores,
+	// OnReport receives the report. OnAnswer receives the round trip of each heartbeat that a store has answered. All may be nil.
+	Report   func(*health.Report)
+	OnReport func(from keys.StoreID, r health.Report)
+	OnAnswer func(from keys.StoreID, roundTrip time.Duration)
 	// Payload returns additional bytes for the next heartbeat to a store. On that store, OnPayload receives them. Both may be
 	// nil.
 	Payload   func(to keys.StoreID) []byte
@@ -122,6 +127,8 @@ type Manager struct {
 	// persist contains an element while the state is being written, so that only one goroutine writes it. It is not a mutex,
 	// because no mutex may be held during I/O.
 	persist chan struct{}
+	// reporting serialises the calls of Config.Report. It is taken before mu.
+	reporting sync.Mutex
 }
 
 type peerState struct {
@@ -143,10 +150,12 @@ type peerState struct {
 	// arrived is the time at which the peer's last heartbeat arrived, by hlc.Clock.Elapsed. late has the delays of its heartbeats.
 	arrived int64
 	late    peak
-	// report is the report in the last heartbeat, or nil. asks means that this heartbeat asked for support. disconnected means
-	// that its connection has ended.
-	report             *Report
+	// pause is from the report in the last heartbeat. asks means that this heartbeat asked for support and was not refused.
+	// disconnected means that its connection has ended.
+	pause              time.Duration
 	asks, disconnected bool
+	// refusedUntil is the end of the effect of Refuse, by hlc.Clock.Elapsed.
+	refusedUntil int64
 }
 
 // New returns a Manager with a new epoch. state is what Config.Persist last wrote, or nil for a new store.
@@ -249,19 +258,6 @@ func (m *Manager) Supported(store keys.StoreID) bool {
 	return p != nil && p.supported
 }
 
-// DiskDelays returns Report.DiskDelay of each store that supports this one, is not impaired, and sends reports.
-func (m *Manager) DiskDelays() map[keys.StoreID]time.Duration {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	delays := make(map[keys.StoreID]time.Duration)
-	for id, p := range m.mu.peers {
-		if p.supported && !p.impaired && !p.diskless && p.report != nil {
-			delays[id] = p.report.DiskDelay
-		}
-	}
-	return delays
-}
-
 // Supports reports whether this store supports another one at epoch. An expired promise counts until it has been withdrawn.
 func (m *Manager) Supports(store keys.StoreID, epoch uint64) bool {
 	m.mu.Lock()
@@ -320,7 +316,7 @@ func (m *Manager) Beat() {
 	}
 	impaired := m.cfg.Impaired != nil && m.cfg.Impaired()
 	report := m.report()
-	now := m.cfg.Clock.Now()
+	now, sent := m.cfg.Clock.Now(), m.cfg.Clock.Elapsed()
 	var beats []beat
 	var lost []keys.StoreID
 	m.mu.Lock()
@@ -336,7 +332,7 @@ func (m *Manager) Beat() {
 		p := m.mu.peers[id]
 		epoch := p.own.Load()
 		if p.watched {
-			beats = append(beats, beat{id, Message{Kind: kind, Epoch: epoch, Until: until, Stamp: now, Echo: p.lastHeard, Report: report}})
+			beats = append(beats, beat{id, Message{Kind: kind, Epoch: epoch, Until: until, Stamp: now, Echo: p.lastHeard, Sent: sent, Report: report}})
 		}
 		if p.supported && p.Peer.Until(epoch) <= now {
 			p.supported = false
@@ -358,17 +354,26 @@ func (m *Manager) Beat() {
 }
 
 // report returns the report for the present heartbeats.
-func (m *Manager) report() *Report {
-	r := new(Report)
-	if m.cfg.DiskDelay != nil {
-		r.DiskDelay = m.cfg.DiskDelay()
-	}
+func (m *Manager) report() *health.Report {
+	m.reporting.Lock()
+	defer m.reporting.Unlock()
 	now := m.cfg.Clock.Elapsed()
 	m.mu.Lock()
-	defer m.mu.Unlock()
 	m.mu.pause.note(now, m.lateness(m.mu.beaten, now))
-	m.mu.beaten, r.Pause = now, m.mu.pause.get(now)
+	m.mu.beaten = now
+	r := &health.Report{Pause: m.mu.pause.get(now)}
+	m.mu.Unlock()
+	if m.cfg.Report != nil {
+		m.cfg.Report(r)
+	}
 	return r
+}
+
+// Refuse denies a store its support for the next few heartbeats. If the calls continue, the promise expires.
+func (m *Manager) Refuse(store keys.StoreID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.peer(store).refusedUntil = m.cfg.Clock.Elapsed() + (m.cfg.Duration / 2).Microseconds()
 }
 
 // replaceableLocked reports whether any other store could take over leases: it sends heartbeats and is not impaired. If all disks
@@ -451,10 +456,16 @@ func (m *Manager) Receive(from keys.StoreID, msg *Message) {
 	if m.cfg.OnPayload != nil && len(msg.Payload) > 0 {
 		m.cfg.OnPayload(from, msg.Payload)
 	}
+	if m.cfg.OnReport != nil && msg.Report != nil {
+		m.cfg.OnReport(from, *msg.Report)
+	}
 	switch msg.Kind {
 	case Heartbeat, Impaired:
 		m.heartbeat(from, msg)
 	case Grant:
+		if took := m.cfg.Clock.Elapsed() - msg.Sent; m.cfg.OnAnswer != nil && took >= 0 {
+			m.cfg.OnAnswer(from, time.Duration(took)*time.Microsecond)
+		}
 		m.granted(from, msg)
 	}
 }
@@ -462,7 +473,7 @@ func (m *Manager) Receive(from keys.StoreID, msg *Message) {
 // heartbeat answers a request for support.
 func (m *Manager) heartbeat(from keys.StoreID, msg *Message) {
 	now := m.cfg.Clock.Now()
-	reply := Message{Kind: Grant, Epoch: msg.Epoch}
+	reply := Message{Kind: Grant, Epoch: msg.Epoch, Sent: msg.Sent}
 	// No promise is longer than Duration, whatever the other store asks for. New relies on this after a restart.
 	until := min(msg.Until, now.Add(m.cfg.Duration))
 	m.mu.Lock()
@@ -485,8 +496,8 @@ func (m *Manager) heartbeat(from keys.StoreID, msg *Message) {
 		reply.Epoch = p.given.epoch
 	case msg.Epoch == p.given.epoch && p.given.withdrawing:
 		reply.Epoch = p.given.epoch + 1
-	case !mutual:
-		// The other store does not receive this store's heartbeats. Let the promise expire.
+	case !mutual || !p.asks:
+		// The other store does not receive this store's heartbeats, or it is refused. Let the promise expire.
 	default:
 		if msg.Epoch > p.given.epoch {
 			if p.given.epoch != 0 && !p.given.withdrawn {

@@ -2,11 +2,13 @@ package storeliveness
 
 import (
 	"encoding/binary"
-	"fmt"
+	"errors"
 	"math"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // Kind is the kind of a Message.
@@ -27,7 +29,7 @@ const (
 
 // Message is a message between the managers of two stores.
 //
-//	kind(1) epoch(8) until(8) stamp(8) echo(8) [disk delay(2) pause(2)] payload
+//	kind(1) epoch(8) until(8) stamp(8) echo(8) sent(8) [disk delay(2) pause(2) backlog(2) count(2) suspect(4)...] payload
 //
 // Integers are little-endian. The report is present if the kind has the bit hasReport. Its durations are in ms.
 type Message struct {
@@ -36,29 +38,24 @@ type Message struct {
 	Until hlc.Timestamp
 	// Stamp is the sender's clock. Echo is the last Stamp that the sender has received from the other store. A Grant has neither.
 	Stamp, Echo hlc.Timestamp
+	// Sent is the result of hlc.Clock.Elapsed when a heartbeat was sent. Its Grant repeats it.
+	Sent int64
 	// Report is nil in a Grant.
-	Report  *Report
+	Report  *health.Report
 	Payload []byte
 }
 
-// Report describes recent delays of the store that sends a heartbeat.
-type Report struct {
-	// DiskDelay is the duration of a sync of its log.
-	DiskDelay time.Duration
-	// Pause is the longest delay of its own heartbeats, because its process did not run.
-	Pause time.Duration
-}
-
 const (
-	messageHeader = 33
-	reportSize    = 4
+	messageHeader = 41
+	reportHeader  = 8
+	suspectSize   = 4
 	hasReport     = 0x80
 )
 
 // Size implements transport.Message.
 func (m *Message) Size() int {
 	if m.Report != nil {
-		return messageHeader + reportSize + len(m.Payload)
+		return messageHeader + reportHeader + suspectSize*len(m.Report.Suspects) + len(m.Payload)
 	}
 	return messageHeader + len(m.Payload)
 }
@@ -74,18 +71,25 @@ func (m *Message) AppendTo(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Until))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Stamp))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Echo))
+	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Sent))
 	if r := m.Report; r != nil {
-		for _, d := range []time.Duration{r.DiskDelay, r.Pause} {
+		for _, d := range []time.Duration{r.DiskDelay, r.Pause, r.Backlog} {
 			dst = binary.LittleEndian.AppendUint16(dst, uint16(min(d.Milliseconds(), math.MaxUint16)))
+		}
+		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Suspects)))
+		for _, id := range r.Suspects {
+			dst = binary.LittleEndian.AppendUint32(dst, uint32(id))
 		}
 	}
 	return append(dst, m.Payload...)
 }
 
+var errUnknownForm = errors.New("storeliveness: message of unknown form")
+
 // Decode decodes a message. Payload aliases b.
 func (m *Message) Decode(b []byte) error {
-	if len(b) < messageHeader || b[0]&^hasReport > byte(Notice) || b[0]&hasReport != 0 && len(b) < messageHeader+reportSize {
-		return fmt.Errorf("storeliveness: message of unknown form")
+	if len(b) < messageHeader || b[0]&^hasReport > byte(Notice) || b[0]&hasReport != 0 && len(b) < messageHeader+reportHeader {
+		return errUnknownForm
 	}
 	*m = Message{
 		Kind:  Kind(b[0] &^ hasReport),
@@ -93,14 +97,21 @@ func (m *Message) Decode(b []byte) error {
 		Until: hlc.Timestamp(binary.LittleEndian.Uint64(b[9:])),
 		Stamp: hlc.Timestamp(binary.LittleEndian.Uint64(b[17:])),
 		Echo:  hlc.Timestamp(binary.LittleEndian.Uint64(b[25:])),
+		Sent:  int64(binary.LittleEndian.Uint64(b[33:])),
 	}
 	rest := b[messageHeader:]
 	if b[0]&hasReport != 0 {
-		m.Report = &Report{
-			DiskDelay: time.Duration(binary.LittleEndian.Uint16(rest)) * time.Millisecond,
-			Pause:     time.Duration(binary.LittleEndian.Uint16(rest[2:])) * time.Millisecond,
+		field := func(i int) int { return int(binary.LittleEndian.Uint16(rest[2*i:])) }
+		duration := func(i int) time.Duration { return time.Duration(field(i)) * time.Millisecond }
+		m.Report = &health.Report{DiskDelay: duration(0), Pause: duration(1), Backlog: duration(2)}
+		count := field(3)
+		if rest = rest[reportHeader:]; len(rest) < count*suspectSize {
+			return errUnknownForm
 		}
-		rest = rest[reportSize:]
+		for range count {
+			m.Report.Suspects = append(m.Report.Suspects, keys.StoreID(binary.LittleEndian.Uint32(rest)))
+			rest = rest[suspectSize:]
+		}
 	}
 	if len(rest) > 0 {
 		m.Payload = rest

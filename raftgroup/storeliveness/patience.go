@@ -53,7 +53,10 @@ func (m *Manager) noteArrivalLocked(p *peerState, msg *Message) {
 	if !p.disconnected && !p.given.withdrawing {
 		p.late.note(now, m.lateness(p.arrived, now))
 	}
-	p.arrived, p.disconnected, p.asks, p.report = now, false, msg.Until != 0, msg.Report
+	p.arrived, p.disconnected, p.asks = now, false, msg.Until != 0 && now >= p.refusedUntil
+	if msg.Report != nil {
+		p.pause = msg.Report.Pause
+	}
 }
 
 // patienceLocked returns for how long this store keeps an expired promise, because heartbeats have recently been late. A
@@ -62,10 +65,7 @@ func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	if p.disconnected || !p.asks {
 		return 0
 	}
-	late := p.late.get(m.cfg.Clock.Elapsed())
-	if p.report != nil {
-		late = max(late, p.report.Pause)
-	}
+	late := max(p.late.get(m.cfg.Clock.Elapsed()), p.pause)
 	return min(max(0, lateFactor*late-m.cfg.Duration), m.cfg.Duration)
 }
 

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // starve lets the time d pass while store 1 does not run. Then the store continues.
@@ -59,7 +62,8 @@ func TestPatienceEnds(t *testing.T) {
 }
 
 func TestReportRoundTrip(t *testing.T) {
-	sent := Message{Kind: Impaired, Report: &Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond}, Payload: []byte("x")}
+	report := health.Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond, Backlog: time.Minute, Suspects: []keys.StoreID{2, 5}}
+	sent := Message{Kind: Impaired, Sent: 7, Report: &report, Payload: []byte("x")}
 	var received Message
 	require.NoError(t, received.Decode(sent.AppendTo(nil)))
 	require.Equal(t, sent, received)

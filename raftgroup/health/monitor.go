@@ -1,0 +1,267 @@
+package health
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/keys"
+)
+
+// State is the health of a store.
+type State uint8
+
+// The states.
+const (
+	Well State = iota
+	// Recovering means that the store was sick recently. It gets no leases yet.
+	Recovering
+	// Sick means that most stores find the store much slower than the others. It must give up its leases.
+	Sick
+)
+
+func (s State) String() string { return [...]string{"well", "recovering", "sick"}[s] }
+
+// Verdict is the judgement of a store by its peers. The zero value describes a store that is well.
+type Verdict struct {
+	State State
+	// For is how long the store has been in this state. Left is the remaining time of the state Recovering.
+	For, Left time.Duration
+	// Delay is how much later than usual the store's answers arrive. It includes DiskDelay, the duration of its syncs. Pause is the
+	// longest recent time for which its process has not run. All three are from the last period in which the store was slow.
+	Delay, DiskDelay, Pause time.Duration
+}
+
+// Report is the part of a heartbeat that describes the health of the sender and of its peers.
+type Report struct {
+	// DiskDelay is the duration of the syncs of the sender's log since its last heartbeat.
+	DiskDelay time.Duration
+	// Pause is the longest recent delay of its own heartbeats, because its process did not run.
+	Pause time.Duration
+	// Backlog is the delay of its answers that its own load explains.
+	Backlog time.Duration
+	// Suspects has the stores that it finds slow.
+	Suspects []keys.StoreID
+}
+
+// Member describes a store of the cluster.
+type Member struct {
+	// Diskless is true for the store of a gateway node. It can be sick, but it has no vote.
+	Diskless bool
+	// Region is empty if it is unknown.
+	Region string
+}
+
+const (
+	// period is the time over which delays are averaged. It spans three heartbeats.
+	period = 550 * time.Millisecond
+	// slowFactor is the least ratio between the delay of a slow store and those of a majority.
+	slowFactor = 4
+	// silenceMax is the time after which a store that sends no heartbeats counts as dead. It is then neither sick nor a judge.
+	silenceMax = 5 * time.Second
+	// The first recovery takes probationMin, so it outlasts a fault that returns each minute. A store that falls sick again within
+	// probationMax needs twice as long as before.
+	probationMin = 90 * time.Second
+	probationMax = 15 * time.Minute
+)
+
+// Monitor judges the stores of a cluster for one of them. It is safe for concurrent use. It does no I/O and has no clock: each
+// parameter now is a reading of a monotonic clock.
+type Monitor struct {
+	self keys.StoreID
+
+	mu sync.Mutex
+	// peers includes this store.
+	peers map[keys.StoreID]*peer
+	// now is the time of the last Advance, and began is the start of the present period.
+	now, began time.Duration
+}
+
+// NewMonitor returns the Monitor of a store. It knows no stores before SetMembers.
+func NewMonitor(self keys.StoreID) *Monitor {
+	return &Monitor{self: self, peers: map[keys.StoreID]*peer{}}
+}
+
+// SetMembers sets the stores of the cluster, including this one. The monitor ignores all others.
+func (m *Monitor) SetMembers(members map[keys.StoreID]Member) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	peers := make(map[keys.StoreID]*peer, len(members))
+	for id, member := range members {
+		if peers[id] = m.peers[id]; peers[id] == nil || peers[id].Member != member {
+			peers[id] = &peer{Member: member}
+		}
+	}
+	m.peers = peers
+}
+
+// NoteAnswer records the round trip of a heartbeat that a store has answered.
+func (m *Monitor) NoteAnswer(from keys.StoreID, roundTrip time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[from]; p != nil {
+		p.noteAnswer(roundTrip)
+	}
+}
+
+// NoteReport records the report in a store's heartbeat.
+func (m *Monitor) NoteReport(now time.Duration, from keys.StoreID, r Report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[from]; p != nil {
+		p.noteReport(now, r)
+	}
+}
+
+// Advance updates the verdicts. It must be called before each heartbeat, with the report for it, and sets own.Suspects. It returns the
+// stores whose state has changed.
+func (m *Monitor) Advance(now time.Duration, own *Report) (changed []keys.StoreID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	self := m.peers[m.self]
+	if self == nil {
+		return nil
+	}
+	m.now = now
+	self.noteReport(now, *own)
+	if now-m.began >= period {
+		m.endPeriodLocked(self)
+		m.began = now
+	}
+	ids := slices.Sorted(maps.Keys(m.peers))
+	for _, id := range ids {
+		if p := m.peers[id]; p.suspected && !self.Diskless {
+			own.Suspects = append(own.Suspects, id)
+		}
+	}
+	self.report.Suspects = own.Suspects
+	for _, id := range ids {
+		if m.peers[id].setSick(now, m.votedSickLocked(id)) {
+			changed = append(changed, id)
+		}
+	}
+	return changed
+}
+
+// endPeriodLocked compares the delays of the present period.
+func (m *Monitor) endPeriodLocked(self *peer) {
+	// Stores of one region are equally far away. So a store that was slow from the start is compared with the past of its neighbours.
+	nearest := map[string]time.Duration{}
+	for _, p := range m.peers {
+		if least, ok := nearest[p.Region]; p.Region != "" && p.shortest > 0 && (!ok || p.shortest < least) {
+			nearest[p.Region] = p.shortest
+		}
+	}
+	delays := map[*peer]delay{self: {disk: self.present.diskDelay}}
+	judges := 0
+	for _, p := range m.peers {
+		if p.present.answers > 0 {
+			delays[p] = p.delay(cmp.Or(nearest[p.Region], p.shortest), p.Region != self.Region)
+		}
+		if p.votes(m.now) {
+			judges++
+		}
+	}
+	for p, d := range delays {
+		faster := 0
+		for other, o := range delays {
+			if other.votes(m.now) && slowFactor*o.total() <= d.total() {
+				faster++
+			}
+		}
+		if p != self {
+			p.notePeriod(d, d.large() && faster > judges/2)
+		}
+	}
+	for _, p := range m.peers {
+		p.previous, p.present = p.present, measures{}
+		if !p.heard(m.now) {
+			p.history, p.suspected = 0, false
+		}
+	}
+}
+
+// votedSickLocked reports whether most stores suspect a store, or most stores of its region.
+func (m *Monitor) votedSickLocked(id keys.StoreID) bool {
+	accused := m.peers[id]
+	if !accused.heard(m.now) {
+		return false
+	}
+	var all, local tally
+	for _, p := range m.peers {
+		if p.votes(m.now) {
+			against := slices.Contains(p.report.Suspects, id)
+			if all.add(against); p.Region == accused.Region {
+				local.add(against)
+			}
+		}
+	}
+	return all.majority() || accused.Region != "" && local.majority()
+}
+
+// tally counts votes.
+type tally struct{ judges, against int }
+
+func (t *tally) add(against bool) {
+	if t.judges++; against {
+		t.against++
+	}
+}
+
+// majority needs two votes, because a single judge may be the slow one.
+func (t tally) majority() bool { return t.against >= 2 && t.against > t.judges/2 }
+
+// Verdict returns the verdict on a store.
+func (m *Monitor) Verdict(id keys.StoreID) Verdict {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.verdictLocked(id)
+}
+
+func (m *Monitor) verdictLocked(id keys.StoreID) Verdict {
+	p := m.peers[id]
+	if p == nil || p.state == Well {
+		return Verdict{}
+	}
+	v := Verdict{State: p.state, For: m.now - p.since, Delay: p.slowest.total(), DiskDelay: p.slowest.disk, Pause: p.pause}
+	if id == m.self { // a store does not measure its own answers
+		v.Delay, v.DiskDelay, v.Pause = p.previous.diskDelay, p.previous.diskDelay, p.report.Pause
+	}
+	if p.state == Recovering {
+		v.Left = p.probation - v.For
+	}
+	return v
+}
+
+// Verdicts returns the verdicts on the stores that are not well. The verdict on this store lacks the delay of the network.
+func (m *Monitor) Verdicts() map[keys.StoreID]Verdict {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	verdicts := map[keys.StoreID]Verdict{}
+	for id, p := range m.peers {
+		if p.state != Well {
+			verdicts[id] = m.verdictLocked(id)
+		}
+	}
+	return verdicts
+}
+
+// SlowLinks returns the pairs of stores that suspect each other although neither is sick, in ascending order.
+func (m *Monitor) SlowLinks() (links [][2]keys.StoreID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	suspects := func(a, b keys.StoreID) bool {
+		p := m.peers[a]
+		return p != nil && p.heard(m.now) && p.state != Sick && slices.Contains(p.report.Suspects, b)
+	}
+	for _, a := range slices.Sorted(maps.Keys(m.peers)) {
+		for _, b := range m.peers[a].report.Suspects {
+			if a < b && suspects(a, b) && suspects(b, a) {
+				links = append(links, [2]keys.StoreID{a, b})
+			}
+		}
+	}
+	return links
+}
