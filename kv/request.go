@@ -167,6 +167,8 @@ const (
 	OpQueryWrites
 	// OpTidy rewrites or removes spilled versions of ended transactions, from Key on and before EndKey (mvcc.Tidy). Only kv/store sends it.
 	OpTidy
+	// OpLastRead looks Key up in the timestamp cache. Results: TS, which is at or above all reads of Key.
+	OpLastRead
 
 	opKindEnd
 )
@@ -205,6 +207,7 @@ var requests = [opKindEnd]request{
 	OpRollBack:      {"RollBack", Writes, idempotent, LatchWrite, DivideSpan, Unordered},
 	OpQueryWrites:   {"QueryWrites", Unreplicated, idempotent, LatchRead, DivideKey, SeesRows},
 	OpTidy:          {"Tidy", Writes, idempotent, LatchTidy, DivideNever, Unordered},
+	OpLastRead:      {"LastRead", VerifiesRows, idempotent, LatchRead, DivideKey, Unordered},
 }
 
 // Effect says what an operation does to the state of its range.

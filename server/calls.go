@@ -30,9 +30,8 @@ import (
 // A node answers these calls of other nodes and of administrators, besides those of package rpc. Requests and replies are JSON.
 // The comments have the types as "request -> reply".
 const (
-	callInit     = "init"         // -> cluster id
-	callTxnAlive = "txn.alive"    // kv.TxnID -> bool
-	callSnapshot = "txn.snapshot" // -> hlc.Timestamp
+	callInit     = "init"      // -> cluster id
+	callTxnAlive = "txn.alive" // kv.TxnID -> bool
 
 	callUnreadable = "catalog.unreadable" // -> []string
 	callVerify     = "catalog.verify"     // -> sql.Verdict
@@ -157,12 +156,6 @@ func (c *cluster) registerCalls() {
 	handle(calls, callWithdrawal, c.witnesses.handleWithdrawal)
 	handle(calls, callNodeRemoved, c.handleRemoved)
 	handle(calls, clock.Call, func(context.Context, none) (hlc.Stamp, error) { return c.clock.Stamp(), nil })
-	handle(calls, callSnapshot, func(context.Context, none) (held hlc.Timestamp, _ error) {
-		if g := c.proc.upper.gateway.Load(); g != nil {
-			held = g.db.HeldSnapshot()
-		}
-		return held, nil
-	})
 	handle(calls, upgrade.Call, c.upgrader.HandleVersion)
 	handle(calls, callUpgradeStatus, func(ctx context.Context, _ none) ([]upgrade.NodeVersion, error) { return c.upgrader.Versions(ctx, 0) })
 	handle(calls, callUpgradeFinalize, func(ctx context.Context, _ none) (none, error) { return none{}, c.upgrader.Finalize(ctx) })

@@ -160,7 +160,7 @@ func (g *gateway) openCatalog(ctx context.Context, d *diagnosis) (err error) {
 		return err
 	}
 	g.db = txn.NewDB(txn.Config{
-		Sender: g.standby.Gate(rows), Clock: c.clock, Others: otherSnapshots{c.time, c.peers, c.clock}, Node: c.identity.Node, Logger: p.log,
+		Sender: g.standby.Gate(rows), Clock: c.clock, Node: c.identity.Node, Logger: p.log,
 		KeyBytesMax: keyBytesMax(p.cfg.Gateway),
 	})
 	catalogDB := session.CatalogDB(g.db)

@@ -24,9 +24,7 @@ type Config struct {
 	Sender kv.Sender
 	// Clock is the node's clock. Required.
 	Clock *hlc.Clock
-	// Others is nil if there can be no other nodes.
-	Others OtherSnapshots
-	Node   keys.NodeID
+	Node  keys.NodeID
 	// BufferBytesMax is the size of a write buffer above which it spills (spill.go). Default 16 MB.
 	BufferBytesMax int64
 	// KeyBytesMax limits the keys that are written. 0 means that only the size of a row is limited.
@@ -55,7 +53,7 @@ type DB struct {
 	registry  registry
 	numbering numbering
 	metrics   Metrics
-	// heldSnapshot is the result of HeldSnapshot.
+	// heldSnapshot is this node's latest snapshot of REPEATABLE READ.
 	heldSnapshot hlc.Maximum
 }
 

@@ -30,13 +30,10 @@ import (
 // committed before a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner,
 // "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012, section 3.3).
 
-// OtherSnapshots lets a commit in the past find the snapshots of REPEATABLE READ on other nodes.
-type OtherSnapshots interface {
-	// Announce precedes each such snapshot of this node.
-	Announce(ctx context.Context)
-	// Latest returns the highest DB.HeldSnapshot of the other nodes, or hlc.Max if it is unknown. It may ignore those below from.
-	Latest(ctx context.Context, from hlc.Timestamp) hlc.Timestamp
-}
+// snapshotsKey lets a commit in the past find the snapshots of REPEATABLE READ on other nodes. Each such snapshot notes a read of this
+// key, and the commit asks for the latest read. So neither depends on any node but the leaseholder of range 1. A lone node needs only
+// DB.heldSnapshot, because the transactions of a node that joins it begin later.
+var snapshotsKey = keys.System("snapshots")
 
 // Sequences describes the sequences whose numbers a transaction may store without having drawn them. For example, a pool of connections
 // draws a key on one connection, and inserts the row on another. If the insert committed below the counter, a copy of that moment would
@@ -56,10 +53,13 @@ func (t *Txn) hold(ctx context.Context) error {
 	if t.meta.Isolation != kv.RepeatableRead {
 		return t.awaitClocks(ctx, nearWaitMax)
 	}
-	if db.cfg.Others != nil {
-		db.cfg.Others.Announce(ctx)
+	err := t.endUncertainty(ctx)
+	if err == nil && !db.cfg.Clock.Alone() && !invariant.Mutated(invariant.HideSnapshots) { // this is a part of the wait for the clocks
+		_, err = db.sendSnapshotsOp(ctx, kv.OpNoteRead, t.meta.ReadTS)
 	}
-	err := t.awaitClocks(ctx, math.MaxInt64)
+	if err == nil {
+		err = t.awaitClocks(ctx, math.MaxInt64)
+	}
 	db.heldSnapshot.Raise(t.meta.ReadTS)
 	return err
 }
@@ -74,8 +74,12 @@ func (t *Txn) awaitClocks(ctx context.Context, waitMax time.Duration) error {
 	return err
 }
 
-// HeldSnapshot returns the timestamp of this node's latest snapshot of REPEATABLE READ.
-func (db *DB) HeldSnapshot() hlc.Timestamp { return db.heldSnapshot.Load() }
+// sendSnapshotsOp sends an operation on snapshotsKey, and returns its result TS.
+func (db *DB) sendSnapshotsOp(ctx context.Context, kind kv.OpKind, ts hlc.Timestamp) (hlc.Timestamp, error) {
+	b := kv.Batch{Header: kv.Header{ReadTS: ts, GatewayNode: db.cfg.Node}, Ops: []kv.Op{{Kind: kind, Key: snapshotsKey}}}
+	err := db.cfg.Sender.Send(ctx, &b)
+	return b.Ops[0].TS, err
+}
 
 // approachesMax limits the timestamps that approachPresent tries. Each attempt finds one change, but not necessarily the first.
 const approachesMax = 3
@@ -89,7 +93,7 @@ func (m *committer) approachPresent(ctx context.Context) error {
 			return err
 		}
 	}
-	held := t.db.HeldSnapshot()
+	held := t.db.heldSnapshot.Load()
 	now, err := t.db.cfg.Clock.CommitTime(ctx)
 	if err != nil || t.meta.Isolation != kv.Serializable {
 		t.meta.WriteTS = max(t.meta.WriteTS, now)
@@ -126,8 +130,12 @@ func (m *committer) approachPresent(ctx context.Context) error {
 		t.CommitNotBefore(since)
 		m.reachFloor()
 	}
-	if to < now && t.db.cfg.Others != nil {
-		held = max(held, min(now, t.db.cfg.Others.Latest(ctx, t.meta.ReadTS)))
+	if to < now && !t.db.cfg.Clock.Alone() {
+		latest, err := t.db.sendSnapshotsOp(ctx, kv.OpLastRead, 0)
+		if err != nil {
+			return err
+		}
+		held = max(held, min(now, latest))
 	}
 	if held >= t.meta.ReadTS {
 		return t.moveTo(ctx, held.Next(), kv.RetryPushed, kv.Conflict{})

@@ -52,6 +52,7 @@ func (c *Clock) Adjust(f func(*Interval)) Interval {
 		wall, now := c.machine.Now()
 		t := c.Unskipped(c.Peek())
 		i = Interval{At: now, Since: now, WallLead: wall - now, Earliest: t, Latest: t, Expires: now + Validity, KeepsUntil: now + firstKeep}
+		i.Waits = Waits{FirstWait, FirstWait}
 		c.doubt()
 	}
 	valid := i.Valid()

@@ -51,9 +51,8 @@ type Interval struct {
 	Since time.Duration
 	// Drifts says that the monotonic clock disagrees with those of most other nodes.
 	Drifts bool
-	// CommitLag is the most by which a commit of this node may be behind the cluster's time. SnapshotWait is at least the CommitLag of each
-	// other node.
-	CommitLag, SnapshotWait time.Duration
+	// Waits is valid for as long as the interval.
+	Waits
 
 	// issued was the node's clock when the interval became valid. The node waits until Earliest has passed it.
 	issued time.Duration
@@ -62,6 +61,16 @@ type Interval struct {
 	// Until followsUntil, a synchronized node counts as being in reach.
 	followsUntil time.Duration
 }
+
+// Waits keeps commits above the snapshots that were taken before them. The timekeeper chooses it for all nodes.
+type Waits struct {
+	// CommitLag is the most by which a commit of this node may be behind the cluster's time. SnapshotWait is at least the CommitLag of each
+	// other node.
+	CommitLag, SnapshotWait time.Duration
+}
+
+// FirstWait is the value of both Waits until the timekeeper knows the distances. It suits one site.
+const FirstWait = 1500 * time.Microsecond
 
 // Valid reports whether the interval certainly contains the cluster's time.
 func (i *Interval) Valid() bool { return i.validAt(i.At) }

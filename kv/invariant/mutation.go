@@ -37,6 +37,8 @@ const (
 	NarrowInterval Mutation = "narrow-interval"
 	// SkipWait settles a snapshot without waiting for the later end of the interval.
 	SkipWait Mutation = "skip-wait"
+	// HideSnapshots keeps the snapshots of REPEATABLE READ from the commits in the past of other nodes.
+	HideSnapshots Mutation = "hide-snapshots"
 	// SickKeepsLeases leaves the leases on a store that its peers find slow.
 	SickKeepsLeases Mutation = "sick-keeps-leases"
 	// SkipSnapshotWait lets REPEATABLE READ begin before the clocks of the other nodes have passed its snapshot.

@@ -29,7 +29,8 @@ type keeper struct {
 	// proposed is the era that this node is about to begin, or zero.
 	proposed Era
 	// lag was the difference from the wall clocks when the era was proposed.
-	lag time.Duration
+	lag   time.Duration
+	waits waitChoice
 }
 
 // keepTimeLocked does the work of the timekeeper, if this node has the lease. The view is not older than asked. It reports whether it has
@@ -62,6 +63,7 @@ func (s *Synchronizer) keepTimeLocked(i *hlc.Interval, asked time.Duration) (beg
 	case i.Latest == 0 || !informed && !i.Valid() || !s.coversLocked(i.Latest):
 		return false
 	}
+	s.chooseWaitsLocked(i, began)
 	i.Expires = max(i.Expires, asked+hlc.Validity)
 	resigned := func(p *peer) bool { return p.answered >= k.since && !p.last.leased }
 	if began || i.At < i.KeepsUntil || asked-k.since >= handover || s.allLocked(i, resigned) {
@@ -124,18 +126,12 @@ func (s *Synchronizer) quorumLocked(i *hlc.Interval, cond func(*peer) bool) bool
 
 // allLocked reports whether all other stores are heard, and meet a condition.
 func (s *Synchronizer) allLocked(i *hlc.Interval, cond func(*peer) bool) bool {
-	return len(s.silentLocked(i.At)) == 0 && s.allHeardLocked(i, cond)
-}
-
-// silentLocked returns the other stores without a recent reading.
-func (s *Synchronizer) silentLocked(now time.Duration) (stores []keys.StoreID) {
 	for id := range s.view.Regions {
-		if p := s.peers[id]; id != s.cfg.Store && (p == nil || now-p.arrived >= silence) {
-			stores = append(stores, id)
+		if p := s.peers[id]; id != s.cfg.Store && (p == nil || i.At-p.arrived >= silence) {
+			return false
 		}
 	}
-	slices.Sort(stores)
-	return stores
+	return s.allHeardLocked(i, cond)
 }
 
 func (s *Synchronizer) allHeardLocked(i *hlc.Interval, cond func(*peer) bool) bool {

@@ -21,8 +21,8 @@ type standing struct {
 	// since is hlc.Interval.Since.
 	since         time.Duration
 	valid, drifts bool
-	// leased says that the node has the lease of range 1. holds says that it may take snapshots of REPEATABLE READ.
-	leased, holds bool
+	// leased says that the node has the lease of range 1.
+	leased bool
 }
 
 // reading is the part of a heartbeat that describes the sender's clocks.
@@ -31,8 +31,8 @@ type reading struct {
 	// These are the fields of the sender's hlc.Interval.
 	at, earliest, latest, expires, wallLead time.Duration
 	slow                                    bool
-	// wait is the least time for which the sender's snapshots wait during the next waitMemory. It is zero if the sender takes none.
-	wait time.Duration
+	waits                                   hlc.Waits
+
 	echo echo
 }
 
@@ -46,8 +46,9 @@ type echo struct {
 func (r *reading) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.process, &r.echo.process)
 	kv.CodeInts(c, &r.era, &r.stored)
-	kv.CodeInts(c, &r.since, &r.at, &r.earliest, &r.latest, &r.expires, &r.wallLead, &r.wait, &r.echo.sent, &r.echo.arrived)
-	c.Bools(&r.valid, &r.drifts, &r.leased, &r.holds, &r.slow)
+	kv.CodeInts(c, &r.since, &r.at, &r.earliest, &r.latest, &r.expires, &r.wallLead, &r.echo.sent, &r.echo.arrived)
+	kv.CodeInts(c, &r.waits.CommitLag, &r.waits.SnapshotWait)
+	c.Bools(&r.valid, &r.drifts, &r.leased, &r.slow)
 }
 
 // relativeDrift is the most by which the rates of two monotonic clocks differ.

@@ -7,7 +7,7 @@
 //
 // The leaseholder of range 1 is the timekeeper (keeper.go). Its clock follows the majority of the machines' wall clocks. All other
 // clocks run a little more slowly, and catch up with each message. Each heartbeat of a store carries a reading (reading.go), so a node learns
-// the time through any peer. The readings also show a clock that drifts, and decide how long snapshots wait (snapshots.go).
+// the time through any peer. The readings also show a clock that drifts, and spread the waits of commits and snapshots (waits.go).
 //
 // DESIGN.md has the proof, and the use of the interval in transactions.
 package timesync
@@ -52,6 +52,8 @@ type Disk interface {
 type View struct {
 	// Regions has all stores that may be running, with the names of their regions.
 	Regions map[keys.StoreID]string
+	// Sick has the stores that are much slower than the others.
+	Sick map[keys.StoreID]bool
 	// First is range 1 if this store has its lease, and nil otherwise. Term and Until belong to this lease.
 	First *kv.RangeDescriptor
 	Term  uint64
@@ -78,9 +80,8 @@ type Synchronizer struct {
 	peers map[keys.StoreID]*peer
 	view  View
 	// told is the last standing that was sent to all peers.
-	told      standing
-	keeper    keeper
-	snapshots snapshots
+	told   standing
+	keeper keeper
 }
 
 // New returns a Synchronizer. The caller must call Run.
@@ -136,7 +137,6 @@ func (s *Synchronizer) step() time.Duration {
 		})
 		s.judgeDriftLocked(i)
 		began = s.keepTimeLocked(i, asked)
-		s.agreeOnWaitLocked(i)
 		before, after, lag = s.told, s.standingLocked(i), s.keeper.lag
 		s.told = after
 	})
@@ -159,7 +159,7 @@ func (s *Synchronizer) step() time.Duration {
 func (s *Synchronizer) standingLocked(i *hlc.Interval) standing {
 	return standing{
 		process: s.process, era: s.era, stored: s.cfg.Disk.Era(), since: i.Since, valid: i.Valid(), drifts: i.Drifts,
-		leased: s.view.First != nil, holds: i.At < s.snapshots.holdsUntil,
+		leased: s.view.First != nil,
 	}
 }
 
@@ -180,7 +180,7 @@ func (s *Synchronizer) Reading(to keys.StoreID) []byte {
 	s.adjust(func(i *hlc.Interval) {
 		r = reading{
 			standing: s.standingLocked(i), at: i.At, earliest: i.Earliest, latest: i.Latest, expires: i.Expires, wallLead: i.WallLead,
-			slow: i.Slow, wait: s.snapshots.wait,
+			slow: i.Slow, waits: i.Waits,
 		}
 		if p := s.peers[to]; p != nil && p.arrived >= i.Since {
 			r.echo = echo{p.last.process, p.last.at, p.arrived}
@@ -224,12 +224,9 @@ func (s *Synchronizer) receiveLocked(i *hlc.Interval, from keys.StoreID, r *read
 	p.answered = r.echo.sent
 	if p.measure(i.At, i.Since); i.At < p.disagreesUntil {
 		s.judgeDriftLocked(i)
-	} else if valid := i.Valid(); r.era == s.era && r.latest != 0 && !i.Drifts {
-		if narrow(i, r); !valid {
-			s.agreeOnWaitLocked(i)
-		}
+	} else if r.era == s.era && r.latest != 0 && !i.Drifts {
+		narrow(i, r)
 	}
-	s.noteAnswerLocked(i.At)
 	return answer
 }
 
@@ -255,8 +252,9 @@ func narrow(i *hlc.Interval, r *reading) {
 		i.Earliest = max(i.Earliest, r.earliest)
 		i.Latest = max(i.Earliest, min(i.Latest, latest))
 	}
-	if left := r.expires - r.at; left > 0 {
-		i.Expires = max(i.Expires, i.At-age+left-relativeDrift.Of(left))
+	left := r.expires - r.at
+	if expires := i.At - age + left - relativeDrift.Of(left); left > 0 && expires > i.Expires {
+		i.Expires, i.Waits = expires, r.waits
 	}
 }
 

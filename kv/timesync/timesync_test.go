@@ -62,8 +62,9 @@ type world struct {
 	violation string
 
 	mu sync.Mutex
-	// delays has the delay of each direction. Messages of nodes in cut are lost.
+	// delays has the delay of each direction. Messages of nodes in cut are lost, and those in the directions in deaf.
 	delays  [5][5]time.Duration
+	deaf    [5][5]bool
 	cut     [5]bool
 	regions map[keys.StoreID]string
 	first   kv.RangeDescriptor
@@ -152,7 +153,7 @@ func (w *world) send(s *Synchronizer, to keys.StoreID) {
 	from, reading, stamp := s.cfg.Store, s.Reading(to), s.cfg.Clock.Stamp()
 	w.change(func() {
 		receiver, delay := w.nodes[to].sync, w.delays[from][to]
-		if from == to || receiver == nil || w.nodes[from].sync != s || w.cut[from] || w.cut[to] {
+		if from == to || receiver == nil || w.nodes[from].sync != s || w.cut[from] || w.cut[to] || w.deaf[from][to] {
 			return
 		}
 		w.wg.Go(func() {
@@ -211,8 +212,23 @@ func (w *world) run(d time.Duration) (outage time.Duration) {
 			}
 		}
 		w.checkStaleSnapshots()
+		w.checkWaits()
 	}
 	return outage
+}
+
+// checkWaits checks that no commit may lag by more than any snapshot waits.
+func (w *world) checkWaits() {
+	lag, wait := time.Duration(0), hlc.MaxWidth
+	for _, n := range w.nodes {
+		if n.synchronized() {
+			i := n.clock.Adjust(func(*hlc.Interval) {})
+			lag, wait = max(lag, i.CommitLag), min(wait, i.SnapshotWait)
+		}
+	}
+	if lag > wait && w.violation == "" {
+		w.violation = fmt.Sprintf("%s: commits lag by %s, but snapshots wait for %s", time.Now(), lag, wait)
+	}
 }
 
 // checkStaleSnapshots checks that a snapshot with the age from AgeWithin is above all timestamps that are older than its bound.
@@ -389,7 +405,7 @@ func TestWhoWaits(t *testing.T) {
 		require.InDelta(t, 60*ms, w.commitWait(2), float64(2*ms))
 
 		w.change(func() { w.regions = map[keys.StoreID]string{0: "eu", 1: "eu", 2: "us"} })
-		w.run(time.Second)
+		w.run(2 * eraWait)
 		require.InDelta(t, 60*ms, w.nodes[1].clock.SnapshotWait(), float64(2*ms))
 		require.Zero(t, w.commitWait(2))
 	})
@@ -413,37 +429,32 @@ func TestSnapshotsOfIsolatedNode(t *testing.T) {
 						w.commitWait(2)
 					}
 				}
+				w.run(6 * eraWait)
 				require.Zero(t, w.commitWait(2), "the isolated node no longer counts")
 			})
 		}
 	}
 }
 
-func TestHolders(t *testing.T) {
-	simulate(t, ms, extremes, func(t *testing.T, w *world) {
-		holders, _ := w.nodes[0].sync.Holders(time.Second)
-		require.Empty(t, holders)
-		began := time.Now()
-		w.nodes[2].sync.Announce(t.Context())
-		w.nodes[2].sync.Announce(t.Context())
-		require.Equal(t, 2*ms, time.Since(began))
-		w.change(func() { w.cut[1] = true })
-		w.nodes[1].sync.Announce(t.Context())
-		holders, silent := w.nodes[0].sync.Holders(time.Second)
-		require.Equal(t, [][]keys.StoreID{{1, 2}, {}}, [][]keys.StoreID{holders, silent}, "a lost announcement")
-		w.run(eraWait)
-		holders, silent = w.nodes[0].sync.Holders(time.Second)
-		require.Equal(t, [][]keys.StoreID{{2}, {1}}, [][]keys.StoreID{holders, silent})
-	})
-}
-
-func TestAnnounceWaitsForSilentPeers(t *testing.T) {
-	simulate(t, ms, extremes, func(t *testing.T, w *world) {
-		w.change(func() { w.cut[1] = true })
-		w.run(silence + period)
-		began := time.Now()
-		w.nodes[1].sync.Announce(t.Context())
-		require.Equal(t, announceWait, time.Since(began))
+// TestWaitsAcrossPartialPartitions lets four nodes hear only their neighbours in a chain, while distances and timekeepers change. The
+// checker compares the waits of all nodes.
+func TestWaitsAcrossPartialPartitions(t *testing.T) {
+	simulate(t, ms/10, make([]hlc.PPM, 5), func(t *testing.T, w *world) {
+		w.change(func() {
+			w.regions = map[keys.StoreID]string{0: "a", 1: "b", 2: "c", 3: "d", 4: "e"}
+			w.deaf[0][4], w.deaf[4][0], w.deaf[1][3], w.deaf[3][1], w.deaf[1][4], w.deaf[4][1] = true, true, true, true, true, true
+		})
+		rng, longest := rand.New(rand.NewPCG(1, 0)), time.Duration(0)
+		for range 60 {
+			n := w.nodes[rng.IntN(len(w.nodes))]
+			w.kill(n)
+			w.slow(int(n.id), 40*ms>>rng.IntN(8))
+			w.run(time.Duration(rng.Int64N(int64(2 * time.Second))))
+			w.start(n)
+			w.run(time.Duration(rng.Int64N(int64(12 * time.Second))))
+			longest = max(longest, w.nodes[2].clock.Adjust(func(*hlc.Interval) {}).CommitLag)
+		}
+		require.Greater(t, longest, 40*ms)
 	})
 }
 

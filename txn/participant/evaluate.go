@@ -300,6 +300,8 @@ func (e *evaluation) op(i int) error {
 		return e.fill(o)
 	case kv.OpNoteRead:
 		return e.noteRead(o)
+	case kv.OpLastRead:
+		return e.lastRead(o)
 	case kv.OpDeleteRange:
 		return e.deleteRange(o)
 	case kv.OpRefresh:
@@ -713,10 +715,21 @@ func (e *evaluation) fill(o *kv.Op) error {
 	return err
 }
 
+var errNoCache = errors.New("participant: only the leaseholder has a timestamp cache")
+
+// lastRead evaluates an OpLastRead.
+func (e *evaluation) lastRead(o *kv.Op) error {
+	if e.req.Cache == nil {
+		return errNoCache
+	}
+	o.TS, _ = e.req.Cache.GetPoint(o.Key)
+	return nil
+}
+
 // noteRead evaluates an OpNoteRead.
 func (e *evaluation) noteRead(o *kv.Op) error {
 	if e.req.Cache == nil {
-		return errors.New("participant: only the leaseholder notes reads")
+		return errNoCache
 	}
 	if o.Commit {
 		if err := e.passSpillsUpTo(o.Span(), e.req.ReadTS); err != nil {

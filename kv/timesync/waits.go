@@ -1,0 +1,88 @@
+package timesync
+
+import (
+	"slices"
+	"time"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
+
+// This file chooses how long commits and snapshots wait, so that a snapshot of REPEATABLE READ sees no later commit.
+//
+// A node's clock is behind the cluster's time by up to its uncertainty. Say that it is 60 ms behind. Its commit could then get a timestamp
+// below a snapshot that another node has taken 50 ms earlier. So either this commit must wait, or all snapshots. hlc.Waits divides the
+// wait: a commit may lag by CommitLag, and a snapshot waits for SnapshotWait. This is right if no CommitLag in use is above any
+// SnapshotWait in use.
+//
+// Only the timekeeper chooses the waits. They travel with the validity of an interval (narrow), so a node uses them for at most
+// hlc.Validity after the timekeeper has published them. The timekeeper changes them less often than that, and only by one step:
+//
+//	to longer waits:   (lag 2, wait 2)   ->  (lag 2, wait 60)  ->  (lag 60, wait 60)
+//	to shorter waits:  (lag 60, wait 60) ->  (lag 2, wait 60)  ->  (lag 2, wait 2)
+//
+// So at most two neighbouring steps are in use at a time. No node needs to hear any particular other node.
+
+const (
+	// waitMargin is added to the uncertainty that is usual, so that commits rarely wait. The uncertainty grows by half as much between two
+	// heartbeats. A smaller change than this half is not worth a step.
+	waitMargin = 600 * time.Microsecond
+	// waitSamples is the number of periods whose median determines the waits.
+	waitSamples = 9
+	// An uncertainty is unusual if it is more than twice the median of its region, plus usualExtra.
+	usualExtra = 2 * time.Millisecond
+)
+
+// waitChoice is the state of the timekeeper's choice, for one term.
+type waitChoice struct {
+	// published has been the timekeeper's waits since the time changed, on the monotonic clock. changed is zero before the first step.
+	published hlc.Waits
+	changed   time.Duration
+	// target is the value that both waits should have. samples has the latest results of usualWidthLocked.
+	target  time.Duration
+	samples []time.Duration
+}
+
+// chooseWaitsLocked sets the waits of the timekeeper's interval, before it extends its validity. began says that an era has just begun.
+func (s *Synchronizer) chooseWaitsLocked(i *hlc.Interval, began bool) {
+	c := &s.keeper.waits
+	first := c.changed == 0
+	if first {
+		c.target = max(i.CommitLag, hlc.FirstWait)
+	}
+	// After a fail-over, all intervals are wide for some seconds. This says nothing about the distances.
+	if i.Width() == 0 && !began {
+		if c.samples = append(c.samples, s.usualWidthLocked(i)); len(c.samples) > waitSamples {
+			c.samples = c.samples[1:]
+			c.target = slices.Sorted(slices.Values(c.samples))[waitSamples/2] + waitMargin
+		}
+	}
+	settled := i.CommitLag == i.SnapshotWait && (i.CommitLag-c.target).Abs() < waitMargin/2
+	switch {
+	case began: // no other waits are in use
+		i.Waits = hlc.Waits{CommitLag: c.target, SnapshotWait: c.target}
+	case first && !i.Valid(): // this node may have missed steps of its predecessors, so it uses the waits that agree with all others
+		i.Waits = hlc.Waits{SnapshotWait: hlc.MaxWidth}
+	case !first && !settled && i.Waits == c.published && i.At-c.changed >= eraWait:
+		i.Waits = hlc.Waits{CommitLag: min(c.target, i.SnapshotWait), SnapshotWait: max(c.target, i.CommitLag)}
+	}
+	if first || i.Waits != c.published {
+		c.published, c.changed = i.Waits, i.At
+	}
+}
+
+// usualWidthLocked returns the greatest uncertainty of a node, without the sick ones and those that are unusual in their region. So a distant
+// region delays all snapshots, but a slow node delays only its own commits.
+func (s *Synchronizer) usualWidthLocked(i *hlc.Interval) (widest time.Duration) {
+	widths := map[string][]time.Duration{s.view.Regions[s.cfg.Store]: {i.Width()}}
+	for id, p := range s.heardLocked(i.At) {
+		if region, status := s.view.Regions[id], p.last.status(); status.Synchronized && !s.view.Sick[id] {
+			widths[region] = append(widths[region], status.Bound)
+		}
+	}
+	for _, list := range widths {
+		slices.Sort(list)
+		usual, _ := slices.BinarySearch(list, 2*list[len(list)/2]+usualExtra)
+		widest = max(widest, list[usual-1])
+	}
+	return min(widest, hlc.MaxWidth-waitMargin)
+}
