@@ -41,7 +41,7 @@
 //	Journal.Run           stores events (package events)
 //	standby.Node.Serve    follows the role of the cluster, if it has or is a standby
 //	history.Record        samples the metrics
-//	sampleVitals          measures how long ranges and nodes have been in a bad state, for findings
+//	sampleVitals          measures recent statements, and how long ranges and nodes have been in a bad state, for findings
 //
 // process.spawn also runs tasks that can end before the node stops. Examples are the finalisation of an upgrade,
 // searches for deadlocks and lost locks, the watch over another node's schema lock, the exchange of the keys for secrets, and reads

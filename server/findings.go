@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/histogram"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
@@ -20,6 +22,7 @@ import (
 	"github.com/spanlite/spanlite/server/doctor"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -60,8 +63,9 @@ type diagnosis struct {
 	lastStranded recent[int]
 	lastSurvey   recent[*catchup.Survey]
 	lastDamage   recent[[]backupjob.Damage]
-	// cpuWatch, underReplicated and misplaced belong to the read of lastVitals.
-	cpuWatch                   doctor.CPUWatch
+	cpuWatch     doctor.CPUWatch
+	serviceWatch doctor.ServiceWatch
+	// underReplicated and misplaced belong to the read of lastVitals.
 	underReplicated, misplaced onset
 	// lingering has the time since which doctor.Node.Lingers is true.
 	lingering sync.Map // keys.NodeID -> time.Time
@@ -90,7 +94,7 @@ func (o *onset) observe(ranges int) doctor.Condition {
 
 // Diagnosis is the result of 'spanlite doctor'.
 type Diagnosis struct {
-	// Findings has the worst one first.
+	// Findings is in the order of doctor.Examine.
 	Findings []doctor.Finding `json:"findings"`
 	// Clocks has the nodes that know the cluster's time.
 	Clocks map[keys.NodeID]doctor.Clock `json:"clocks"`
@@ -170,7 +174,7 @@ func (d *diagnosis) ownDamage(ctx context.Context, g *gateway) []backupjob.Damag
 	return nil
 }
 
-// findings returns the problems of the cluster, the worst first. It is cheap enough for many callers that ask every second, and
+// findings returns the problems of the cluster. It is cheap enough for many callers that ask every second, and
 // returns within two seconds even without a quorum.
 func (d *diagnosis) findings(ctx context.Context) []doctor.Finding {
 	facts, _ := d.lastFacts.get(ctx, d.proc, factsAge, func(ctx context.Context) (doctor.Facts, error) { return d.facts(ctx, workAge), nil })
@@ -183,7 +187,7 @@ func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.F
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(parent, factsTimeout)
 	defer cancel()
-	f := doctor.Facts{Nodes: d.nodeFacts(), GCTTL: p.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < p.cfg.MaxVersion}
+	f := doctor.Facts{Self: d.cluster.identity.Node, Nodes: d.nodeFacts(), GCTTL: p.cfg.GCTTL, Unfinalized: d.cluster.disk.engine.ClusterVersion().Version() < p.cfg.MaxVersion}
 	if d := d.cluster.store.FirstRange(); d != nil {
 		for _, r := range d.Replicas {
 			if r.Role != kv.Learner {
@@ -213,7 +217,7 @@ func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.F
 				f.Work = work
 			}
 		})
-		if slices.ContainsFunc(f.Nodes, func(node doctor.Node) bool { return node.Down }) {
+		if slices.ContainsFunc(f.Nodes, func(node doctor.Node) bool { return node.Down && !node.Gateway }) {
 			wg.Go(func() {
 				if ranges, at := d.lastStranded.get(ctx, d.proc, maxAge, d.cluster.countStranded); time.Since(at) < staleAge {
 					f.Stranded = ranges
@@ -264,13 +268,14 @@ func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 	for store, status := range c.time.Status() {
 		clocks[store] = new(doctor.Clock(status))
 	}
-	for _, s := range c.registry.DataNodes() {
+	for _, s := range c.registry.Snapshot() {
 		if s.State == liveness.Decommissioned {
 			continue
 		}
 		nodes = append(nodes, doctor.Node{
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
 			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Store],
+			Gateway: s.Gateway, Leases: int(s.Load.Leases),
 			Unfound:       c.net.roster.Unfound(s.Node),
 			DiskFailed:    c.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && c.checkDecommission(s.Store) != nil,
@@ -329,16 +334,46 @@ func (d *diagnosis) vitals(ctx context.Context) *doctor.Vitals {
 	v.Starting = !d.proc.ready.Load()
 	v.Disk = d.cluster.disk.diskWatch.Disk(time.Now())
 	v.Disk.Waiting = d.cluster.disk.diskWait()
+	v.CPU, v.Service = d.observeLoad()
+	for _, w := range d.cluster.graph.Blocked() {
+		if time.Since(w.Since) >= doctor.SlowStatement {
+			v.Service.LockWaiters++
+		}
+	}
 	return &v
+}
+
+// observeLoad returns the recent use of the processors, and what the clients of this node have experienced. It only reads counters.
+func (d *diagnosis) observeLoad() (doctor.CPU, doctor.Service) {
+	total := doctor.Service{Slower: map[time.Duration]int64{}, Errors: map[string]int64{}}
+	if g := d.proc.upper.gateway.Load(); g != nil {
+		m := &g.sql.Observer().Metrics
+		m.Errors(func(code sqlstate.Code, count int64) { total.Errors[string(code)] = count })
+		m.Latencies(func(kind string, durations *histogram.Durations) {
+			if slices.Contains([]string{"copy", "call", "ddl", "other"}, kind) {
+				return
+			}
+			count, _, within := durations.Load()
+			total.Statements += int64(count)
+			for seconds, n := range within {
+				if bound := time.Duration(seconds * float64(time.Second)); bound >= doctor.SlowStatement {
+					total.Slower[bound] += int64(count - n)
+				}
+			}
+		})
+	}
+	ran, waited := cpuTimes(&d.proc.cfg.Process)
+	cpu := d.cpuWatch.Observe(time.Now(), ran, waited)
+	cpu.Processors = runtime.GOMAXPROCS(0)
+	return cpu, d.serviceWatch.Observe(time.Now(), total)
 }
 
 func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 	cfg, p := &d.proc.cfg, d.proc
 	health, m := d.cluster.store.Health(), d.cluster.store.Metrics()
-	ran, waited := cpuTimes(&cfg.Process)
 	v := doctor.Vitals{
-		CPU: d.cpuWatch.Observe(time.Now(), ran, waited), Unreplicated: health.Unreplicated,
-		Unavailable: health.Unavailable, UnderReplicated: d.underReplicated.observe(health.UnderReplicated), Misplaced: d.misplaced.observe(health.Misplaced),
+		Unreplicated: health.Unreplicated,
+		Unavailable:  health.Unavailable, UnderReplicated: d.underReplicated.observe(health.UnderReplicated), Misplaced: d.misplaced.observe(health.Misplaced),
 		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
 		Connections: d.admin.wire.Connections(), MaxConnections: cfg.MaxConnections,
 		SharedFlags: map[string]string{
@@ -372,10 +407,12 @@ func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 	return v, nil
 }
 
-// sampleVitals reads the facts from time to time, so that they can say how long ranges and nodes have been in a bad state.
+// sampleVitals reads the facts from time to time, so that they can say how long ranges and nodes have been in a bad state, and
+// what has happened in the last seconds.
 func (d *diagnosis) sampleVitals(ctx context.Context) {
-	for kv.Sleep(ctx, tick.Until(vitalsInterval)) == nil {
-		d.lastVitals.get(ctx, d.proc, vitalsInterval/2, d.readVitals)
+	for kv.Sleep(ctx, tick.Until(doctor.ServiceTime)) == nil {
+		d.observeLoad()
+		d.lastVitals.refresh(d.proc, vitalsInterval-doctor.ServiceTime/2, d.readVitals)
 		d.nodeFacts()
 	}
 }

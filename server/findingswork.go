@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/doctor"
+	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/session"
@@ -143,7 +144,9 @@ func (g *gateway) readBlockers(ctx context.Context, w *doctor.Work) error {
 		doctor.Blocker
 	}
 	holders := map[kv.TxnID]*holder{}
-	for _, wait := range fromAll(ctx, g.cluster, g.cluster.waits(), callWaits, none{}) {
+	soon, cancel := context.WithTimeout(ctx, peer.Timeout) // a slow node must not use up factsTimeout
+	defer cancel()
+	for _, wait := range fromAll(soon, g.cluster, g.cluster.waits(), callWaits, none{}) {
 		for _, b := range wait.Blockers {
 			if b.Waiting {
 				continue
@@ -174,6 +177,8 @@ func (g *gateway) readBlockers(ctx context.Context, w *doctor.Work) error {
 }
 
 func (g *gateway) readReader(ctx context.Context, w *doctor.Work) error {
+	ctx, cancel := context.WithTimeout(ctx, peer.Timeout) // a slow node must not use up factsTimeout
+	defer cancel()
 	if a := g.oldestSnapshot(ctx); a != nil {
 		w.Reader = doctor.Reader{PID: a.PID, Since: a.ReadsFrom(), AgeMax: g.snapshotAgeMax()}
 	}

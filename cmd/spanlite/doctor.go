@@ -24,9 +24,12 @@ func newDoctor() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "doctor",
 		Short: "Find what is wrong with a cluster, and print the commands that fix it",
-		Long: `Check nodes, disks, clocks, certificates, ranges, backups, jobs and transactions. Print each
-finding with a command that fixes it, the worst first. The check takes at most two seconds,
-changes nothing, and needs no quorum. It reads no data of users: 'spanlite debug check' does.
+		Long: `Check statements, nodes, gateways, disks, clocks, certificates, ranges, backups, jobs and
+transactions. Print each finding with a command that fixes it. If clients get errors or wait,
+the first finding says so and gives the cause. The others follow, the worst first.
+
+The check takes at most two seconds, changes nothing, and needs no quorum. It reads no data of
+users: 'spanlite debug check' does.
 
 Of large backups, it reads only as much as the time permits. 'spanlite backup verify' reads
 all files of one location.
@@ -48,10 +51,11 @@ The exit code is 1 if a finding is critical or a warning, or if the node does no
 				for i := range d.Findings {
 					d.Findings[i].Remedy = target.complete(d.Findings[i].Remedy)
 				}
-				if a.format == "table" && len(d.Clocks) > 1 {
+				err = printFindings(os.Stdout, d.Findings, a.format)
+				if a.format == "table" && len(d.Clocks) > 1 && err == nil { // the figures would distract from a problem
 					printClocks(os.Stdout, d)
 				}
-				return printFindings(os.Stdout, d.Findings, a.format)
+				return err
 			})
 		},
 	}
@@ -62,11 +66,11 @@ The exit code is 1 if a finding is critical or a warning, or if the node does no
 
 // printClocks writes how well each node knows the time, and how far its machine's clock is ahead.
 func printClocks(w io.Writer, d server.Diagnosis) {
+	fmt.Fprintln(w)
 	for _, id := range slices.Sorted(maps.Keys(d.Clocks)) {
 		c := d.Clocks[id]
 		fmt.Fprintf(w, "clock of %s: bound %.1f ms, error of the machine %+.1f ms\n", id, c.Bound.Seconds()*1e3, c.Error.Seconds()*1e3)
 	}
-	fmt.Fprintln(w)
 }
 
 // printFindings writes the findings. It returns an error if some need attention.

@@ -27,7 +27,7 @@ groups:
             unavailable.
           action: >-
             Run "spanlite node status", read the log of the node, and start it again. If it is lost, add a new node and
-            run "spanlite node decommission {{ $labels.node }}".
+            run "spanlite node decommission {{ $labels.node }}". A decommissioned node cannot return.
 
       - alert: SpanliteScrapeFails
         expr: up{job=~"spanlite.*"} == 0
@@ -108,7 +108,7 @@ groups:
             Statements that need these ranges fail.
           action: >-
             Run "spanlite doctor", and start the nodes that are down. Only if they are lost for good, restore a backup or
-            use "spanlite debug recover".
+            use "spanlite debug recover". Both can lose committed transactions.
 
       - alert: SpanliteRangesUnderReplicated
         expr: sum by (job) (spanlite_store_ranges_under_replicated) > 0
@@ -155,7 +155,7 @@ groups:
             A disk, the memory of a machine, or a bug has damaged data.
           action: >-
             Run "spanlite debug check" to find the node, and replace its store with "spanlite node rebuild". Keep a copy
-            of its folder and report the case.
+            of its folder, because the rebuild discards its replicas, and report the case.
 
       - alert: SpanliteReplicaFailed
         expr: spanlite_store_failed_replicas > 0
@@ -166,7 +166,8 @@ groups:
           description: >-
             These replicas cannot apply changes. The usual cause is a damaged disk.
           action: >-
-            Read the log of the node. If the store is damaged, replace it with "spanlite node rebuild".
+            Read the log of the node. If the store is damaged, replace it with "spanlite node rebuild". This discards its
+            replicas, and copies them from other nodes.
 
   - name: spanlite-disks
     rules:
@@ -216,7 +217,7 @@ groups:
             Commits wait for these syncs. The disk is overloaded or failing.
           action: >-
             Check the disk and its other users. Run "spanlite node drain" to take the node out of service, and replace a
-            failing disk.
+            failing disk. A drain ends the sessions of the node.
 
       - alert: SpanliteDiskHangs
         expr: spanlite_disk_wait_seconds > 10
@@ -275,7 +276,7 @@ groups:
             Its receiver has old data. Slots and change feeds also keep old versions, which use disk space.
           action: >-
             Find it in pg_replication_slots, or by high_water in spanlite_jobs. Repair its other end, resume it, or drop
-            it.
+            it. A drop discards the changes that the receiver has not read.
 
       - alert: SpanliteSlotLost
         expr: max by (job) (spanlite_replication_slots_lost) > 0

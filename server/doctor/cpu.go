@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -28,10 +29,21 @@ func (t CPUTimes) waits(ratio time.Duration) bool {
 type CPU struct {
 	Recent  CPUTimes `json:"recent"`
 	Lasting CPUTimes `json:"lasting"`
+	// Processors is the number of threads that the node can run at once.
+	Processors int `json:"processors,omitempty"`
 }
 
-// CPUWatch turns readings of the times of a process into periods. The zero value is ready for use. It is not safe for concurrent use.
-type CPUWatch struct{ readings []cpuReading }
+// busy reports whether the node has had work for nearly all its processors. A starved node has that only because it cannot run.
+func (c CPU) busy() bool {
+	t := c.Recent
+	return t.Period > 0 && c.Processors > 0 && t.Ran+t.Waited >= t.Period*time.Duration(c.Processors)*3/4 && !t.waits(starvedRatio)
+}
+
+// CPUWatch turns readings of the times of a process into periods. The zero value is ready for use. It is safe for concurrent use.
+type CPUWatch struct {
+	mu       sync.Mutex
+	readings []cpuReading
+}
 
 type cpuReading struct {
 	at          time.Time
@@ -40,6 +52,8 @@ type cpuReading struct {
 
 // Observe takes the times since the start of the process.
 func (w *CPUWatch) Observe(now time.Time, ran, waited time.Duration) (c CPU) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	needed := 0
 	for i, r := range w.readings {
 		t := CPUTimes{now.Sub(r.at), max(ran-r.ran, 0), max(waited-r.waited, 0)} // the times of a thread end with it
@@ -58,7 +72,7 @@ func (w *CPUWatch) Observe(now time.Time, ran, waited time.Duration) (c CPU) {
 }
 
 func checkCPU(e *exam) {
-	for _, n := range e.answering() {
+	for _, n := range e.serving() {
 		c, severity := n.Vitals.CPU, Notice
 		if !c.Recent.waits(1) {
 			continue
@@ -68,6 +82,7 @@ func checkCPU(e *exam) {
 		}
 		e.report(severity, "cpu-wait", n.ID, "%s waits for a processor for %d %% of the time in which it has work, so its statements are slow.",
 			n.ID, int(100*c.Recent.Waited.Seconds()/(c.Recent.Waited+c.Recent.Ran).Seconds())).
+			effectOf(allMachines, "waits for a processor").harms(true).
 			remedy("top").hint("Run this %s. Stop other programs, raise the CPU limit of the container, or add processors.", n.place())
 	}
 }

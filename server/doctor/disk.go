@@ -111,6 +111,8 @@ func (n Node) hangs() bool {
 	return n.Impaired && !n.Down
 }
 
+const slowSyncs = "slow syncs of the disk"
+
 // checkDisks reports the disks that have a problem now.
 func checkDisks(e *exam) {
 	for _, n := range e.Nodes {
@@ -121,13 +123,13 @@ func checkDisks(e *exam) {
 		var f *Finding
 		switch {
 		case n.DiskFailed:
-			f = e.report(Warning, "disk-failed", n.ID, "%s has stopped because its disk has failed.", n.ID)
+			f = e.report(Warning, "disk-failed", n.ID, "%s has stopped because its disk has failed.", n.ID).cause(allRanges).harms(n.Silent < failoverMemory)
 		case n.hangs() && n.Vitals == nil:
-			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock is faulty.", n.ID)
+			f = e.report(severity, "disk-hangs", n.ID, "%s reports that its disk does not answer, or that its clock is faulty.", n.ID).cause(allRanges).harms(true)
 		case n.hangs():
-			f = e.report(severity, "disk-hangs", n.ID, "The disk of %s has not finished a write for %s.", n.ID, period(n.Vitals.Disk.Waiting))
+			f = e.report(severity, "disk-hangs", n.ID, "The disk of %s has not finished a write for %s.", n.ID, period(n.Vitals.Disk.Waiting)).cause(allRanges).harms(true)
 		case n.Vitals != nil && n.Vitals.Disk.Usual >= slowSync:
-			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s is slow: a sync takes %s.", n.ID, period(n.Vitals.Disk.Usual))
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s is slow: a sync takes %s.", n.ID, period(n.Vitals.Disk.Usual)).effectOf(allMachines, slowSyncs).harms(true)
 		default:
 			continue
 		}
@@ -147,9 +149,9 @@ func checkDiskHistory(e *exam) {
 		case d.Usual >= slowSync:
 			continue
 		case d.Stalls >= stallsMax:
-			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %s, for up to %s.", n.ID, count(d.Stalls, "time"), period(d.Longest))
+			f = e.report(Warning, "disk-slow", n.ID, "The disk of %s has recently stalled %s, for up to %s.", n.ID, count(d.Stalls, "time"), period(d.Longest)).effectOf(allMachines, slowSyncs)
 		case d.Longest >= longStall:
-			f = e.report(Notice, "disk-slow", n.ID, "The disk of %s has recently stalled for %s, and works again.", n.ID, period(d.Longest))
+			f = e.report(Notice, "disk-slow", n.ID, "The disk of %s has recently stalled for %s, and works again.", n.ID, period(d.Longest)).effectOf(allMachines, slowSyncs)
 		default:
 			continue
 		}
@@ -159,12 +161,12 @@ func checkDiskHistory(e *exam) {
 
 // inspectDisk sets the remedy for a bad disk. It changes nothing, because only the operator can tell a busy disk from a failing one.
 func (e *exam) inspectDisk(f *Finding, n Node) {
-	replace := "add a node and run 'spanlite node decommission " + n.ID.String() + "'"
+	replace := "add a node and run 'spanlite node decommission " + n.ID.String() + "'. " + noReturn
 	if len(e.Nodes) == 1 {
-		replace = "make a backup and restore it on another one"
+		replace = "make a backup and restore it on another one. Writes after the backup are lost."
 	}
 	f.remedy("dmesg --level=err,warn").
-		hint("Run this %s. 'iostat -x 1' shows whether the disk is only busy. If it is failing, %s.", n.place(), replace)
+		hint("Run this %s. 'iostat -x 1' shows whether the disk is only busy. If it is failing, %s", n.place(), replace)
 }
 
 // A disk is nearly full if less than a tenth of it, or less than twice the reserve, is free.

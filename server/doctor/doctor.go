@@ -11,7 +11,12 @@
 //	Vitals   the answer of a node about itself; missing if it does not answer
 //	Work     jobs, slots and transactions; missing without a quorum
 //
+// Examine has three steps. The checks report findings. Then each finding that another one explains is folded into that cause
+// (causes.go). Last, what clients suffer is put in front of its most likely cause, which becomes the headline (service.go).
+//
 // # Rules for a check
+//
+// An advice that destroys something says so in its hint: rows, history, a transaction, or the right of a node to return.
 //
 // A healthy cluster has no finding above Notice. This also holds while it starts, splits ranges or moves leases.
 //
@@ -53,38 +58,48 @@ type Finding struct {
 	Check string `json:"check"`
 	// Node is the node with the problem, or 0.
 	Node uint32 `json:"node"`
-	// Message is one sentence.
+	// Peer is the second node of a problem between two nodes, or 0.
+	Peer uint32 `json:"peer,omitempty"`
+	// Message says what is wrong. If the problem harms clients now, the message begins with what they suffer.
 	Message string `json:"message"`
 	// Remedy is a shell command that fixes the problem, or shows what is needed for that. Words in capitals are placeholders.
 	Remedy string `json:"remedy"`
 	// Hint says when and where to run Remedy. It may be empty.
 	Hint string `json:"hint"`
+
+	role
 }
 
 // checks has all checks. Findings of equal severity keep this order, and the first one is the headline of the console. So causes come
 // before their effects, and present problems before past ones.
 var checks = []func(*exam){
-	checkStrangers, checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
-	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement, checkCrossing,
+	checkStrangers, checkQuorum, checkDownNodes, checkDownGateways, checkDisks, checkSickNodes, checkSlowLinks,
+	checkTimekeeper, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
+	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkOverload, checkCPU, checkPlacement, checkCrossing,
 	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule, checkStandby,
 }
 
-// Examine returns the findings, the worst first. The result is not nil.
+// Examine returns the findings: first the one from which clients suffer, and then the others, the worst first. The result is not nil.
 func Examine(f Facts) []Finding {
 	e := &exam{Facts: f, found: []Finding{}}
-	e.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(n Node) bool { return n.State == Decommissioned })
+	e.all = slices.DeleteFunc(slices.Clone(f.Nodes), func(n Node) bool { return n.State == Decommissioned })
+	e.Nodes = e.everyNode(func(n Node) bool { return !n.Gateway })
 	for _, check := range checks {
 		check(e)
 	}
+	e.fold()
 	slices.SortStableFunc(e.found, func(a, b Finding) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
+	e.leadWithClients()
 	return e.found
 }
 
-// exam is one run of the checks. Its facts have no decommissioned nodes.
+// exam is one run of the checks. It ignores decommissioned nodes.
 type exam struct {
+	// Facts.Nodes has only the nodes with data. all has the gateway nodes too.
 	Facts
+	all   []Node
 	found []Finding
 }
 
@@ -106,7 +121,15 @@ func (f *Finding) statement(format string, args ...any) *Finding {
 
 func (f *Finding) hint(format string, args ...any) { f.Hint = fmt.Sprintf(format, args...) }
 
-// answering returns the nodes that have Vitals.
+// serving is like answering, but includes the gateway nodes.
+func (e *exam) serving() []Node { return e.everyNode(func(n Node) bool { return n.Vitals != nil }) }
+
+// everyNode is like nodes, but includes the gateway nodes.
+func (e *exam) everyNode(keep func(Node) bool) []Node {
+	return slices.DeleteFunc(slices.Clone(e.all), func(n Node) bool { return !keep(n) })
+}
+
+// answering returns the nodes with data that have Vitals.
 func (e *exam) answering() []Node { return e.nodes(func(n Node) bool { return n.Vitals != nil }) }
 
 func (e *exam) down() []Node { return e.nodes(func(n Node) bool { return n.Down }) }

@@ -16,7 +16,7 @@ func ago(d time.Duration) time.Time { return now.Add(-d) }
 // healthy returns the facts of a cluster without findings.
 func healthy(nodes int) Facts {
 	f := Facts{
-		Now: now, GCTTL: 4 * time.Hour,
+		Now: now, Self: 1, GCTTL: 4 * time.Hour,
 		Work: &Work{Schedules: []Schedule{{Job: 7, Last: ago(time.Minute), Next: now.Add(59 * time.Minute), RestorableTo: ago(time.Minute)}}},
 	}
 	for id := range NodeID(nodes) {
@@ -68,8 +68,7 @@ func TestExamine(t *testing.T) {
 			notice no-backups 0: The cluster has no schedule of backups.`},
 
 		{"dead node", 3, func(f *Facts) { f.kill(3); f.n(1).Vitals.UnderReplicated.Ranges = 1 },
-			`warning node-down 3: n3 has been down for 12 seconds.
-			warning ranges-under-replicated 0: 1 range has too few replicas, so another failure can stop statements.`},
+			`warning node-down 3: n3 has been down for 12 seconds. 1 range has too few replicas, so another failure can stop statements.`},
 		{"lost store", 4, func(f *Facts) { f.kill(3); f.n(4).Addr, f.n(1).Vitals.UnderReplicated.Ranges = f.n(3).Addr, 1 },
 			"warning store-lost 3: n3 has lost its store: the new node n4 runs at its address."},
 		{"lost store that is not replaced", 4, func(f *Facts) {
@@ -85,13 +84,13 @@ func TestExamine(t *testing.T) {
 			"critical other-cluster 1: n1 expects a node of its cluster at a:1, but that node belongs to another cluster and serves other data."},
 		{"decommissioned node", 4, func(f *Facts) { f.kill(4); f.n(4).State, f.n(4).Release = Decommissioned, "0.3.0" }, ""},
 		{"no quorum", 3, func(f *Facts) { f.kill(2, 3); f.Work, f.n(1).Vitals.Unavailable = nil, 5 },
+			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.`},
+		{"no quorum with a witness", 5, func(f *Facts) { f.kill(2, 3); f.Voters = f.Voters[:3] },
 			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
 			warning node-down 2: n2 has been down for 12 seconds.
 			warning node-down 3: n3 has been down for 12 seconds.`},
 		{"quorum was just lost", 3, func(f *Facts) { f.kill(2, 3); f.n(3).Down, f.n(3).Silent = false, 2*time.Second },
-			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.
-			warning node-down 2: n2 has been down for 12 seconds.
-			warning unchecked 3: n3 has not answered in time, so it was not checked.`},
+			`critical no-quorum 0: The cluster has no quorum and cannot run statements, because n2 and n3 do not answer.`},
 		{"unavailable ranges", 5, func(f *Facts) { f.kill(5); f.n(1).Vitals.Unavailable, f.Stranded = 2, 1 },
 			`critical ranges-unavailable 0: 3 ranges are unavailable, because n5 does not answer.
 			warning node-down 5: n5 has been down for 12 seconds.`},
@@ -283,7 +282,7 @@ func TestExamine(t *testing.T) {
 				require.NotEmpty(t, f.Remedy)
 				require.NotEmpty(t, f.Hint)
 				require.Equal(t, f.Check == "decommission", strings.Contains(f.Remedy, "decommission"), "no remedy begins to remove a node")
-				require.NotContains(t, f.Remedy+f.Hint, "%!")
+				requireHonestAdvice(t, f)
 			}
 			require.Equal(t, strings.ReplaceAll(tc.want, "\t", ""), strings.Join(got, "\n"))
 		})

@@ -12,8 +12,11 @@ type NodeID = keys.NodeID
 // Facts is what one node knows about its cluster at one moment.
 type Facts struct {
 	Now time.Time
-	// Nodes is ordered by id.
-	Nodes []Node
+	// Self is the node that has collected the facts.
+	Self NodeID
+	// Nodes is ordered by id, and includes the gateway nodes.
+	Nodes     []Node
+	SlowLinks []Link
 	// Voters are the nodes with a vote in range 1. Without most of them, the cluster cannot work.
 	Voters []NodeID
 	// Stranded counts the ranges whose replicas are all on nodes that are down. No node has them in its Vitals.
@@ -56,6 +59,10 @@ type Node struct {
 	ID            NodeID
 	Addr, Release string
 	State         State
+	Gateway       bool
+	Health        Health
+	// Leases is the number of leases in the last heartbeat.
+	Leases int
 	// Down is true if the heartbeats of the node have stopped. Silent is the time since the last one.
 	Down   bool
 	Silent time.Duration
@@ -96,6 +103,8 @@ type Vitals struct {
 	Starting bool `json:"starting,omitempty"`
 	Disk     Disk `json:"disk"`
 	CPU      CPU  `json:"cpu,omitzero"`
+	// Service covers the last 10 to 20 seconds.
+	Service Service `json:"service,omitzero"`
 	// Unreplicated is true if a recovery has left the cluster with too few nodes for the replicas that it had.
 	Unreplicated bool `json:"unreplicated,omitempty"`
 

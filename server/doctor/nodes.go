@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"maps"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -13,6 +14,31 @@ import (
 // restart is the command that starts a node, or starts it again, if it was installed as docs/install.md describes.
 const restart = "systemctl restart spanlite"
 
+// These sentences say what an advice destroys.
+const (
+	lastResort = "Only for nodes that are gone for good, see 'spanlite debug recover --help'. A recovery can lose committed transactions."
+	noReturn   = "A decommissioned node cannot return, and its store is then useless."
+)
+
+// failoverMemory is how long after the end of a node the Service of the others can still show the fail-over.
+const failoverMemory = 3 * ServiceTime
+
+// subject names a node at the beginning of a sentence.
+func (n Node) subject() string {
+	if n.Gateway {
+		return "The gateway " + n.ID.String()
+	}
+	return n.ID.String()
+}
+
+// host returns the address of a node without its port, for a remedy. The node has chosen this text, so only an IP address is trusted.
+func (n Node) host() string {
+	if host, _, _ := net.SplitHostPort(n.Addr); net.ParseIP(host) != nil {
+		return host
+	}
+	return "HOST_OF_" + strings.ToUpper(n.ID.String())
+}
+
 // place says where a node is, as the end of a sentence.
 func (n Node) place() string {
 	if n.Addr == "" {
@@ -22,11 +48,18 @@ func (n Node) place() string {
 }
 
 // unheard reports whether a node is down, or will probably count as down in a few seconds.
-func (n Node) unheard() bool { return n.Down || n.Vitals == nil && n.Silent > time.Second }
+func (e *exam) unheard(n Node) bool {
+	return n.Down || n.Vitals == nil && n.Silent > time.Second && !e.askedSickNode()
+}
+
+// alone reports whether the node that has collected the facts has no quorum and hears no other one. It may be cut off itself.
+func (e *exam) alone() bool {
+	return len(e.lostVoters()) > 1 && !slices.ContainsFunc(e.Nodes, func(n Node) bool { return n.ID != e.Self && !e.unheard(n) })
+}
 
 // lostVoters returns the voters of range 1 that do not work, if they are too many for a quorum.
 func (e *exam) lostVoters() []Node {
-	lost := e.nodes(func(n Node) bool { return slices.Contains(e.Voters, n.ID) && (n.unheard() || n.hangs()) })
+	lost := e.nodes(func(n Node) bool { return slices.Contains(e.Voters, n.ID) && (e.unheard(n) || n.hangs()) })
 	if len(e.Nodes) == 1 || len(e.Voters)-len(lost) > len(e.Voters)/2 {
 		return nil
 	}
@@ -37,14 +70,17 @@ func checkQuorum(e *exam) {
 	switch lost := e.lostVoters(); {
 	case len(lost) == 0:
 	case slices.ContainsFunc(lost, func(n Node) bool { return n.Unfound }):
-		e.report(Critical, "no-quorum", 0, "The cluster has no quorum, because this node has a new address and has not found %s.", names(lost)).
+		e.report(Critical, "no-quorum", 0, "The cluster has no quorum, because this node has a new address and has not found %s.", names(lost)).harms(true).
 			remedy("spanlite start --store=FOLDER --join=ADDRESSES").
 			hint("Start all nodes with their present addresses in --join: nothing is lost then. If the store is a copy, see --fork in 'spanlite start --help'.")
 	default:
+		doubt := ""
+		if e.alone() {
+			doubt = "If these nodes run, then " + e.Self.String() + " is cut off: ask another node with --host. "
+		}
 		e.report(Critical, "no-quorum", 0, "The cluster has no quorum and cannot run statements, because %s not answer.", subject(lost, "does", "do")).
-			remedy(restart).
-			hint("Run this on the machine of %s, repair the network, or put new addresses into --join: nothing is lost then. "+
-				"Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(lost))
+			cause(allPeers).harms(true).remedy(restart).
+			hint("%sRun this on the machine of %s, repair the network, or put new addresses into --join: nothing is lost then. %s", doubt, names(lost), lastResort)
 	}
 }
 
@@ -56,11 +92,12 @@ func checkStrangers(e *exam) {
 		case s.Copy:
 			e.report(Critical, "copied-store", s.Node, "A copy of a store of this cluster, or its original, runs at %s, and may write to the same backups and feeds.", s.Addr).
 				remedy("spanlite start --store=FOLDER --fork --cluster-name=NAME --join=ADDRESSES").
-				hint("Stop the copies, or make them a cluster of their own with this command. The two sets of nodes do not exchange data.")
+				hint("Stop the copies, or make them a cluster of their own with this command. The two sets of nodes do not exchange data, and a fork cannot be undone.")
 		default:
 			e.report(Critical, "other-cluster", s.Node, "%s expects a node of its cluster at %s, but that node belongs to another cluster and serves other data.", s.Node, s.Addr).
 				remedy("spanlite node status").
-				hint("Take that address out of the load balancer. If the node has made a cluster by mistake, start it with an empty --store and --join. Otherwise, correct --join of %s.", s.Node)
+				hint("Take that address out of the load balancer. If the node has made a cluster by mistake, start it with an empty --store and --join, "+
+					"which abandons all rows that clients have written there. Otherwise, correct --join of %s.", s.Node)
 		}
 		reported[s.Addr] = true
 	}
@@ -68,11 +105,23 @@ func checkStrangers(e *exam) {
 
 // successor returns the node that runs at the address of n and has joined later.
 func (e *exam) successor(n Node) (Node, bool) {
-	i := slices.IndexFunc(e.Nodes, func(o Node) bool { return o.ID > n.ID && o.Addr == n.Addr && o.Addr != "" && o.Vitals != nil })
+	i := slices.IndexFunc(e.all, func(o Node) bool {
+		return o.Gateway == n.Gateway && o.ID > n.ID && o.Addr == n.Addr && o.Addr != "" && o.Vitals != nil
+	})
 	if i < 0 || n.Vitals != nil {
 		return Node{}, false
 	}
-	return e.Nodes[i], true
+	return e.all[i], true
+}
+
+// checkDownGateways reports a gateway node until the cluster removes it. Each start has a new id, so a successor ends the problem.
+func checkDownGateways(e *exam) {
+	for _, n := range e.everyNode(func(n Node) bool { return n.Gateway && n.Down }) {
+		if _, restarted := e.successor(n); !restarted && !e.alone() {
+			e.report(Warning, "node-down", n.ID, "%s has been down for %s, so its clients must use another node.", n.subject(), period(n.Silent)).
+				remedy(restart).hint("Run this %s. A gateway has no data, and the cluster soon removes it from its list of nodes.", n.place())
+		}
+	}
 }
 
 func checkDownNodes(e *exam) {
@@ -81,7 +130,7 @@ func checkDownNodes(e *exam) {
 		switch next, replaced := e.successor(n); {
 		case replaced && n.State != Decommissioning:
 			e.report(Warning, "store-lost", n.ID, "%s has lost its store: the new node %s runs at its address.", n.ID, next.ID).
-				remedy("spanlite node status").hint("Run 'spanlite node decommission %s', which copies its replicas to other nodes. Stop no node until it has ended.", n.ID)
+				remedy("spanlite node status").hint("Run 'spanlite node decommission %s', which copies its replicas to other nodes. Stop no node until it has ended. %s", n.ID, noReturn)
 			continue
 		case !n.Down || n.State == Decommissioning || n.DiskFailed || n.Unfound && len(e.lostVoters()) > 0:
 			continue
@@ -92,8 +141,11 @@ func checkDownNodes(e *exam) {
 		default:
 			f = e.report(Warning, "node-down", n.ID, "%s has been down for %s.", n.ID, period(n.Silent))
 		}
-		f.remedy(restart).
-			hint("Run this %s. Its log says why it has stopped. If it is gone for good, add a node and run 'spanlite node decommission %s'.", n.place(), n.ID)
+		if e.alone() {
+			f.effectOf(allPeers, "nodes that count as down")
+		}
+		f.cause(allRanges).harms(n.Silent < failoverMemory).remedy(restart).
+			hint("Run this %s. Its log says why it has stopped. If it is gone for good, add a node and run 'spanlite node decommission %s'. %s", n.place(), n.ID, noReturn)
 	}
 }
 
@@ -127,26 +179,45 @@ func checkDecommissions(e *exam) {
 		default:
 			f = e.report(Notice, "decommission", n.ID, "%s is being decommissioned, and still has %s.", n.ID, count(n.Replicas, "replica"))
 		}
-		f.remedy("spanlite node decommission %s", n.ID).hint(hint, n.ID)
+		f.remedy("spanlite node decommission %s", n.ID).hint(hint+" "+noReturn, n.ID)
 	}
 }
 
 // These are the largest values that are not reported. The bound is above the round trip between most regions.
 const clockErrorMax, clockBoundMax = 250 * time.Millisecond, 350 * time.Millisecond
 
+// checkTimekeeper reports the node whose clock the others follow, if most of them cannot do so. The timekeeper itself has no
+// uncertainty, so it looks like the only healthy node.
+func checkTimekeeper(e *exam) {
+	timed := e.nodes(func(n Node) bool { return n.Clock != nil && !n.Down && !n.Clock.Drifts })
+	certain := slices.DeleteFunc(slices.Clone(timed), func(n Node) bool { return !n.Clock.Synchronized || n.Clock.Bound > clockBoundMax })
+	uncertain := slices.DeleteFunc(timed, func(n Node) bool { return n.Clock.Bound <= clockBoundMax && (n.Clock.Synchronized || n.Up <= syncTime) })
+	if len(certain) != 1 || len(uncertain) <= max(len(e.Nodes)/2, 1) || slices.ContainsFunc(e.found, func(f Finding) bool { return f.reaches >= allPeers }) {
+		return
+	}
+	n := certain[0]
+	e.report(Warning, "clock", n.ID, "The other nodes cannot follow the clock of %s closely, so their statements wait or fail.", n.ID).
+		cause(allPeers).harms(true).remedy("ping -c 20 OTHER_NODE").hint("Run this %s, and check its processor load.", n.place())
+}
+
+// syncTime is how long a node may need after its start to learn the cluster's time.
+const syncTime = 10 * time.Second
+
 func checkClocks(e *exam) {
+	const uncertainty = "clock uncertainty"
 	known := len(e.nodes(func(n Node) bool { return n.Clock != nil && n.Clock.Synchronized })) > len(e.Nodes)/2
-	for _, n := range e.nodes(func(n Node) bool { return n.Clock != nil && !n.Down }) {
+	for _, n := range e.everyNode(func(n Node) bool { return n.Clock != nil && !n.Down }) {
 		switch c := n.Clock; {
 		case c.Drifts:
-			e.report(Critical, "clock", n.ID, "The clock of %s runs too fast or too slow, so the node refuses statements.", n.ID).
+			e.report(Critical, "clock", n.ID, "The clock of %s runs too fast or too slow, so the node refuses statements.", n.ID).cause(ownNode).harms(true).
 				remedy("cat /sys/devices/system/clocksource/clocksource0/current_clocksource").
 				hint("Run this %s. Choose another clock source, or replace the machine.", n.place())
 		case c.Bound > clockBoundMax:
 			e.report(Warning, "clock", n.ID, "%s knows the time only to within %s, and stops serving at %s.", n.ID, period(c.Bound), period(hlc.MaxWidth)).
+				effectOf(allPeers, uncertainty).harms(true).
 				remedy("spanlite node status").hint("Check the network and the processor load %s.", n.place())
-		case !c.Synchronized && known && n.Up > 10*time.Second:
-			e.report(Warning, "clock", n.ID, "%s does not know the cluster's time, so it serves no requests.", n.ID).
+		case !c.Synchronized && known && n.Up > syncTime:
+			e.report(Warning, "clock", n.ID, "%s does not know the cluster's time, so it serves no requests.", n.ID).effectOf(allPeers, uncertainty).harms(true).
 				remedy("spanlite node status").hint("Check the network and the log %s.", n.place())
 		case c.Error.Abs()-c.Bound/2 > clockErrorMax:
 			direction := "ahead of"
@@ -171,7 +242,7 @@ func checkCertificates(e *exam) {
 		}
 	}
 	var authority time.Time
-	for _, n := range e.answering() {
+	for _, n := range e.serving() {
 		if at := n.Vitals.AuthorityExpiry; !at.IsZero() && (authority.IsZero() || at.Before(authority)) {
 			authority = at
 		}
@@ -179,7 +250,7 @@ func checkCertificates(e *exam) {
 			severity, when := expiry(at)
 			e.report(severity, "certificate", n.ID, "The certificate of %s %s.", n.ID, when).
 				remedy("spanlite cert create-node --certs-dir=FOLDER --overwrite HOST...").
-				hint("Run this in a folder with ca.key, and copy node.crt and node.key to %s. It needs no restart.", n.ID)
+				hint("Run this in a folder with ca.key, where it overwrites node.crt and node.key. Copy both to %s. It needs no restart.", n.ID)
 		}
 	}
 	if !authority.IsZero() {
@@ -193,9 +264,9 @@ func checkCertificates(e *exam) {
 const connectionsWarnPercent = 80
 
 func checkConnections(e *exam) {
-	for _, n := range e.answering() {
+	for _, n := range e.serving() {
 		if v := n.Vitals; v.MaxConnections > 0 && v.Connections*100 >= v.MaxConnections*connectionsWarnPercent {
-			e.report(Warning, "connections", n.ID, "%s has %d of at most %d connections.", n.ID, v.Connections, v.MaxConnections).
+			e.report(Warning, "connections", n.ID, "%s has %d of at most %d connections.", n.ID, v.Connections, v.MaxConnections).effectOf(allMachines, "many connections").
 				statement("SELECT usename, application_name, state, count(*) FROM pg_stat_activity GROUP BY 1, 2, 3 ORDER BY 4 DESC").
 				hint("The command shows who has them. Use smaller pools, or raise --max-connections and the limit of open files.")
 		}
@@ -203,7 +274,7 @@ func checkConnections(e *exam) {
 }
 
 func checkAuditLogs(e *exam) {
-	for _, n := range e.answering() {
+	for _, n := range e.serving() {
 		if cause := n.Vitals.AuditError; cause != "" {
 			e.report(Critical, "audit-log", n.ID, "%s fails its health check: %s.", n.ID, cause).
 				remedy("df -h").hint("Run this %s, and repair the disk or the file of --audit-log. Otherwise the node will refuse logins.", n.place())
@@ -233,9 +304,9 @@ func groups(nodes []Node, value func(Node) string, singular, plural string) stri
 }
 
 func checkReleases(e *exam) {
-	if mixed := groups(e.Nodes, func(n Node) string { return n.Release }, "runs", "run"); mixed != "" {
+	if mixed := groups(e.everyNode(func(n Node) bool { return !n.Gateway || !n.Down }), func(n Node) string { return n.Release }, "runs", "run"); mixed != "" {
 		e.report(Warning, "mixed-releases", 0, "The nodes have different releases: %s.", mixed).
-			remedy("spanlite upgrade status").hint("This is normal during an upgrade. Restart the remaining nodes with the new release, one after the other.")
+			remedy("spanlite upgrade status").hint("This is normal during an upgrade. Restart the remaining nodes with the new release, one after the other. A restart ends the sessions of its node.")
 	} else if e.Unfinalized {
 		e.report(Notice, "unfinalized", 0, "The upgrade is not finalised, so the features of the new release are off.").
 			remedy("spanlite upgrade finalize").hint("Afterwards, no node can go back to the previous release.")
@@ -251,7 +322,7 @@ func checkFlags(e *exam) {
 	for _, flag := range slices.Sorted(maps.Keys(flags)) {
 		if differ := groups(nodes, func(n Node) string { return n.Vitals.SharedFlags[flag] }, "has", "have"); differ != "" {
 			e.report(Warning, "flags", 0, "--%s must be equal on all nodes, but %s.", flag, differ).
-				remedy(restart).hint("First set the same --%s on all nodes. Then restart the changed ones, one after the other.", flag)
+				remedy(restart).hint("First set the same --%s on all nodes. Then restart the changed ones, one after the other. A restart ends the sessions of its node.", flag)
 		}
 	}
 }
@@ -259,7 +330,7 @@ func checkFlags(e *exam) {
 // A node without certificates is acceptable on a loopback address, and in a private network that the operator has isolated.
 func checkInsecure(e *exam) {
 	var public, private []Node
-	for _, n := range e.answering() {
+	for _, n := range e.serving() {
 		var isPublic, isPrivate bool
 		for _, text := range n.Vitals.Unprotected {
 			switch addr, err := netip.ParseAddrPort(text); {
@@ -295,18 +366,28 @@ func checkRedundancy(e *exam) {
 }
 
 func checkMissingFacts(e *exam) {
-	for _, n := range e.Nodes {
-		switch {
+	var late []Node
+	for _, n := range e.all {
+		switch _, replaced := e.successor(n); {
 		case n.Vitals != nil && n.Vitals.Starting:
 			e.report(Notice, "node-starting", n.ID, "%s is starting and serves no clients yet.", n.ID).
 				remedy("journalctl --unit=spanlite --lines=20").hint("The log %s says what the node waits for.", n.place())
-		case n.Vitals == nil && !n.Down && !n.Impaired && !n.DiskFailed:
-			e.report(Warning, "unchecked", n.ID, "%s has not answered in time, so it was not checked.", n.ID).
-				remedy("spanlite doctor").hint("It may have just stopped. Try again in some seconds.")
+		case n.Vitals == nil && !n.Down && !n.Impaired && !n.DiskFailed && !replaced:
+			late = append(late, n)
 		}
+	}
+	const noAnswer = "nodes that have not answered in time, and were not checked"
+	switch {
+	case len(late) == 1:
+		e.report(Warning, "unchecked", late[0].ID, "%s has not answered in time, so it was not checked.", late[0].subject()).effectOf(allPeers, noAnswer).harms(true).
+			remedy("spanlite doctor").hint("It may have just stopped. Try again in some seconds.")
+	case len(late) > 1:
+		e.report(Warning, "unchecked", 0, "%s have not answered in time, so they were not checked.", names(late)).effectOf(allPeers, noAnswer).harms(true).
+			remedy("spanlite doctor").hint("The cluster may be overloaded, or %s may be slow itself. Try again, also through another node with --host.", e.Self)
 	}
 	if e.Work == nil && len(e.lostVoters()) == 0 {
 		e.report(Notice, "unchecked", 0, "Backups, jobs and transactions could not be read in time, so they were not checked.").
+			effectOf(allPeers, "backups, jobs and transactions that were not checked").
 			remedy("spanlite doctor").hint("Try again in some seconds.")
 	}
 }

@@ -10,10 +10,10 @@ import (
 // repairTime is how long the cluster may work on the replicas of ranges by itself until that needs attention.
 const repairTime = 10 * time.Minute
 
-// counting returns the nodes whose counts of ranges are valid. A node with a hanging disk has lost the support of the others, and
-// takes them for dead.
+// counting returns the nodes whose counts of ranges are valid. A sick node, or one with a hanging disk, may have lost the support of
+// the others, and then takes them for dead.
 func (e *exam) counting() []Node {
-	return e.nodes(func(n Node) bool { return n.Vitals != nil && !n.hangs() })
+	return e.nodes(func(n Node) bool { return n.Vitals != nil && !n.hangs() && !n.Health.Sick })
 }
 
 func checkUnavailable(e *exam) {
@@ -26,9 +26,9 @@ func checkUnavailable(e *exam) {
 		return
 	}
 	down := e.nodes(func(n Node) bool { return n.Down || n.hangs() || n.Vitals == nil })
-	e.report(Critical, "ranges-unavailable", 0, "%s unavailable, because %s not answer.", counted(ranges, "range", "is", "are"), subject(down, "does", "do")).
+	e.report(Critical, "ranges-unavailable", 0, "%s unavailable, because %s not answer.", counted(ranges, "range", "is", "are"), subject(down, "does", "do")).harms(true).
 		remedy(restart).
-		hint("Run this on the machine of %s: nothing is lost then. 'spanlite range list' shows the tables. Only for nodes that are gone for good, see 'spanlite debug recover --help'.", names(down))
+		hint("Run this on the machine of %s: nothing is lost then. 'spanlite range list' shows the tables. %s", names(down), lastResort)
 }
 
 // total adds up a condition of all nodes.
@@ -56,12 +56,12 @@ func checkReplication(e *exam) {
 	const check = "ranges-under-replicated"
 	c := e.total(func(v *Vitals) Condition { return v.UnderReplicated })
 	have := counted(c.Ranges, "range", "has", "have")
-	down := e.nodes(func(n Node) bool { return n.unheard() || n.hangs() })
+	down := e.nodes(func(n Node) bool { return e.unheard(n) || n.hangs() })
 	mayReturn := slices.ContainsFunc(down, func(n Node) bool { _, replaced := e.successor(n); return !replaced })
 	switch {
 	case c.Ranges == 0 || len(e.lostVoters()) > 0 || e.unreplicated():
 	case mayReturn:
-		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).
+		e.report(Warning, check, 0, "%s too few replicas, so another failure can stop statements.", have).effectOf(allRanges, "missing replicas").
 			remedy("spanlite node status").hint("Bring %s back, or add a node. If there is a spare node, the cluster copies the ranges by itself.", names(down))
 	case slices.ContainsFunc(down, func(n Node) bool { return n.State != Decommissioning }):
 		// The finding store-lost has the remedy.
@@ -69,7 +69,7 @@ func checkReplication(e *exam) {
 		e.report(Warning, check, 0, "%s had too few replicas for %s.", have, period(c.For)).
 			remedy("spanlite range list").hint("If the number does not fall, add a node, or free space on the disks.")
 	default:
-		e.report(Notice, check, 0, "%s being copied to more nodes.", counted(c.Ranges, "range", "is", "are")).
+		e.report(Notice, check, 0, "%s being copied to more nodes.", counted(c.Ranges, "range", "is", "are")).effectOf(allPeers, "missing replicas").
 			remedy("spanlite range list").hint("This ends by itself. The command shows the progress.")
 	}
 }
@@ -78,6 +78,7 @@ func checkBehind(e *exam) {
 	for _, n := range e.answering() {
 		if n.Behind > 0 && !n.hangs() {
 			e.report(Warning, "replicas-behind", n.ID, "%s is still catching up in %s, so the stop of another node can pause writes.", n.ID, count(n.Behind, "range")).
+				effectOf(allPeers, "replicas that are behind, so that the stop of another node can pause writes").
 				remedy("spanlite node may-stop NODE --wait").hint("This ends by itself. Run the command before you stop another node.")
 		}
 	}
@@ -121,7 +122,8 @@ func checkReplicas(e *exam) {
 				severity = Critical
 			}
 			e.report(severity, "replicas-failed", n.ID, "%s stopped on %s because of an error.", counted(failed, "replica", "has", "have"), n.ID).
-				remedy(restart).hint("Read the log and run this %s. If the replicas fail again, see 'spanlite node rebuild --help'.", n.place())
+				remedy(restart).hint("Read the log and run this %s, which ends the node's sessions. "+
+				"If the replicas fail again, see 'spanlite node rebuild --help'. A rebuild discards the node's replicas, and copies them from other nodes.", n.place())
 		}
 		if differing := n.Vitals.DifferingReplicas; differing > 0 {
 			e.report(Warning, "replicas-differ", n.ID, "Since its start, %s has found %s with other data than the rest of the range.", n.ID, count(differing, "replica")).
@@ -133,6 +135,6 @@ func checkReplicas(e *exam) {
 func checkCatalog(e *exam) {
 	if e.UnreadableObjects > 0 {
 		e.report(Warning, "catalog", 0, "%s a definition that cannot be read.", counted(e.UnreadableObjects, "object", "has", "have")).
-			remedy("spanlite debug check").hint("The command names the objects. Drop them and create them again.")
+			remedy("spanlite debug check").hint("The command names the objects. Drop them and create them again. This deletes the rows of a table, so restore it from a backup.")
 	}
 }

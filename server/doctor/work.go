@@ -34,7 +34,7 @@ func checkBlockers(e *exam) {
 	for _, b := range e.work().Blockers {
 		e.report(Warning, "idle-transaction", b.Node, "Session %d on %s is idle in a transaction, and has blocked %s for %s.",
 			b.PID, b.Node, count(b.Waiters, "other"), period(e.Now.Sub(b.Since))).
-			statement("SELECT pg_terminate_backend(%d)", b.PID).
+			harms(true).statement("SELECT pg_terminate_backend(%d)", b.PID).
 			hint("This rolls its transaction back. The setting idle_in_transaction_session_timeout ends such sessions by itself.")
 	}
 }
@@ -47,7 +47,8 @@ func checkPrepared(e *exam) {
 	e.report(Warning, "prepared-transaction", 0, "%s kept locks for up to %s.",
 		counted(len(old), "prepared transaction", "has", "have"), period(e.Now.Sub(slices.MinFunc(old, time.Time.Compare)))).
 		statement("SELECT gid, prepared, owner, database FROM pg_prepared_xacts ORDER BY prepared").
-		hint("Ask the transaction manager for the outcome. Then run COMMIT PREPARED or ROLLBACK PREPARED in the listed database.")
+		hint("Ask the transaction manager for the outcome. Then run COMMIT PREPARED or ROLLBACK PREPARED in the listed database. " +
+			"A rollback discards the writes, even if other databases have committed their part.")
 }
 
 func checkSchedules(e *exam) {
@@ -101,7 +102,8 @@ func checkDamage(e *exam) {
 		}
 		e.report(Warning, "backup-damaged", 0, "The backups of job %d %s, so some moments cannot be restored.", d.Job, problem).
 			statement("SELECT description FROM spanlite_jobs WHERE job = %d", d.Job).
-			hint("The command shows the location, and 'spanlite backup verify LOCATION' lists all problems. Put the files back, or make a full backup and delete the damaged ones.")
+			hint("The command shows the location, and 'spanlite backup verify LOCATION' lists all problems. Put the files back, or make a full backup and delete the damaged ones. " +
+				"Their moments can then never be restored.")
 	}
 }
 
@@ -169,7 +171,7 @@ func checkReader(e *exam) {
 	if r := e.work().Reader; e.holdsBack(r.Since) {
 		e.report(Warning, "gc-held", 0, "The transaction of session %d keeps the old versions of the last %s on the disks.", r.PID, period(e.Now.Sub(r.Since))).
 			statement("SELECT pg_terminate_backend(%d)", r.PID).
-			hint("End it only if it is forgotten. It loses its snapshot at the age of %s (spanlite.max_snapshot_age).", period(r.AgeMax))
+			hint("This rolls its transaction back, so do it only if the session is forgotten. It loses its snapshot at the age of %s (spanlite.max_snapshot_age).", period(r.AgeMax))
 	}
 }
 
@@ -202,10 +204,10 @@ func checkSlots(e *exam) {
 		switch {
 		case s.Lost:
 			e.report(Warning, "slot-lost", 0, "The replication slot %s is lost, so its consumer gets no more changes.", s.Name).
-				statement(drop, s.Name).hint("Then create the slot again, and copy the tables again.")
+				statement(drop, s.Name).hint("This discards nothing that the consumer could still get. Then create the slot again, and copy the tables again.")
 		case e.holdsBack(s.Protected):
 			e.report(Warning, "gc-held", 0, "The replication slot %s keeps the old versions of the last %s on the disks.", s.Name, period(e.Now.Sub(s.Protected))).
-				statement(drop, s.Name).hint("Drop the slot only if its consumer is gone for good. Otherwise, start the consumer.")
+				statement(drop, s.Name).hint("This discards the changes that the consumer has not read, so do it only if the consumer is gone for good. Otherwise, start the consumer.")
 		case s.Subscribed && e.Now.Sub(s.Protected) >= subscriberDelayMax:
 			e.report(Warning, "slot-stalled", 0, "The subscriber of the replication slot %s lacks the changes of the last %s.", s.Name, period(e.Now.Sub(s.Protected))).
 				statement("SELECT * FROM pg_replication_slots WHERE slot_name = '%s'", s.Name).
@@ -216,20 +218,21 @@ func checkSlots(e *exam) {
 
 func checkJobs(e *exam) {
 	const show = "SELECT description, error FROM spanlite_jobs WHERE job = %d"
+	const cancelled = "A cancelled job cannot be resumed: its progress is lost, and a change feed never sends the remaining changes."
 	for _, j := range e.work().Jobs {
 		switch held := e.holdsBack(j.Protected); {
 		case j.Crashed:
 			e.report(Warning, "job-crashed", 0, "Job %d (%s) has ended its node twice, and has paused itself.", j.ID, j.Kind).
-				statement("CANCEL JOB %d", j.ID).hint("This is a bug. Please report it with the stack from the node's log. RESUME JOB tries again.")
+				statement("CANCEL JOB %d", j.ID).hint("This is a bug. Please report it with the stack from the node's log. RESUME JOB tries again. %s", cancelled)
 		case j.PausedAtStart:
 			e.report(Warning, "job-paused", 0, "Job %d (%s) is paused because a node was started with --pause-jobs.", j.ID, j.Kind).
-				statement("RESUME JOB %d", j.ID).hint("If this job has ended its node, use CANCEL JOB instead.")
+				statement("RESUME JOB %d", j.ID).hint("If this job has ended its node, use CANCEL JOB instead. %s", cancelled)
 		case held && j.Paused:
 			e.report(Warning, "gc-held", 0, "Job %d (%s) is paused, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
-				statement("RESUME JOB %d", j.ID).hint("If you no longer need the job, use CANCEL JOB instead.")
+				statement("RESUME JOB %d", j.ID).hint("If you no longer need the job, use CANCEL JOB instead. %s", cancelled)
 		case held && (j.Continuous || j.Failing):
 			e.report(Warning, "gc-held", 0, "Job %d (%s) is behind, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
-				statement(show, j.ID).hint("Repair its destination. If you no longer need the job, run CANCEL JOB %d.", j.ID)
+				statement(show, j.ID).hint("Repair its destination. If you no longer need the job, run CANCEL JOB %d. %s", j.ID, cancelled)
 		case j.Failing && j.Paused:
 			e.report(Warning, "job-failing", 0, "Job %d (%s) has stopped after an error.", j.ID, j.Kind).
 				statement(show, j.ID).hint("Remove the cause. Then use RESUME JOB, or ALTER SUBSCRIPTION ... ENABLE for a subscription.")

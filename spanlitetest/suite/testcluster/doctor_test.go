@@ -92,6 +92,37 @@ func TestFindingsNameTheNode(t *testing.T) {
 	})
 }
 
+func TestFindingsOfAGatewayNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := withGatewayNode(t, cluster.Options{})
+		require.Empty(t, problems(t, c, 1))
+		require.Empty(t, problems(t, c, gatewayNode))
+		c.SkewClock(gatewayNode, time.Second)
+		awaitProblem(t, c, 1, 5*time.Second, "clock/4")
+		awaitProblem(t, c, gatewayNode, 0, "clock/4")
+		c.SkewClock(gatewayNode, 0)
+		c.Kill(gatewayNode)
+		awaitProblem(t, c, 1, 6*time.Second, "node-down/4")
+		require.NoError(t, c.Restart(t.Context(), gatewayNode))
+		awaitProblem(t, c, 1, 2*time.Second, "")
+	})
+}
+
+func TestFindingsBeginWithClients(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := withGatewayNode(t, cluster.Options{})
+		exec(t, s, "SET statement_timeout = '800ms'")
+		for range 25 {
+			_, err := s.Exec(t.Context(), "SELECT pg_sleep(1)")
+			require.Error(t, err)
+		}
+		require.Regexp(t, `^Clients have just got [12]\d errors, mostly 57014. 100 % of the statements take longer than 700 ms. No fault`,
+			findings(t, c.Node(1))["statements-slow"].Message)
+		time.Sleep(2 * doctor.ServiceTime)
+		require.NotContains(t, findings(t, c.Node(1)), "statements-slow")
+	})
+}
+
 func TestFindingsOfAReplacement(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{Nodes: 4})

@@ -25,6 +25,8 @@ export interface Finding {
   severity: "critical" | "warning" | "notice";
   check: string;
   node: number;
+  /** The second node of a problem between two nodes. */
+  peer?: number;
   message: string;
   remedy: string;
   /** Says when and where to run the remedy. */
@@ -37,7 +39,7 @@ export interface Status {
   cluster: string;
   version: string;
   nodes: NodeInfo[];
-  /** The worst finding is first. */
+  /** First is the finding from which clients suffer, and then the worst. */
   findings: Finding[] | null;
 }
 

@@ -6,16 +6,21 @@ import { Badge, Command, type Tone } from "./widgets";
 /** The nodes as of the last answer. They are needed when no answer comes. */
 export const knownNodes = new Stored<{ self: number; nodes: Pick<NodeInfo, "node" | "http_addr">[] }>("nodes");
 
-/** Returns one sentence that says whether the cluster is fine, and why not. */
+/** Even a notice of these checks means that clients wait. */
+const slowChecks = ["overload", "lock-waits", "statements-slow", "cpu-wait"];
+
+/** Returns a text that says whether the cluster is fine, and why not. */
 export function verdict(status: Status): { tone: Tone; summary: string; text: string } {
-  const worst = status.findings?.[0];
-  if (worst && worst.severity !== "notice") {
-    return { tone: worst.severity, summary: worst.severity === "critical" ? "Critical" : "Needs attention", text: worst.message };
+  const first = status.findings?.[0];
+  if (first && first.severity !== "notice") {
+    return status.findings!.some((f) => f.severity === "critical")
+      ? { tone: "critical", summary: "Critical", text: first.message }
+      : { tone: "warning", summary: "Needs attention", text: first.message };
   }
   // The doctor waits a few seconds before it warns of a node.
   const silent = status.nodes.find((n) => !n.live);
   if (silent) return { tone: "notice", summary: "Checking", text: `${node(silent.node)} does not answer at the moment.` };
-  const slow = status.findings?.find((f) => f.check === "cpu-wait");
+  const slow = status.findings?.find((f) => slowChecks.includes(f.check));
   if (slow) return { tone: "notice", summary: "Slow", text: slow.message };
   const n = status.nodes.length;
   return {

@@ -7,13 +7,13 @@ import { Action, Badge, Bar, Card, Command } from "../widgets";
 
 export function Nodes({ status }: { status: Status }) {
   const findings = status.findings?.filter((f) => f.node) ?? [];
-  const worst = (n: NodeInfo) => findings.find((f) => f.node === n.node && f.severity !== "notice");
+  const worst = (n: NodeInfo) => findings.find((f) => (f.node === n.node || f.peer === n.node) && f.severity !== "notice");
   const columns: Column<NodeInfo>[] = [
     { title: "Node", kind: "wide", order: (n) => n.node, cell: (n) => <Identity info={n} self={n.node === status.node} /> },
     {
       title: "State",
       cell: (n) =>
-        n.live && n.state === "live" && worst(n) ? (
+        n.live && (n.state === "live" || n.state === "gateway") && worst(n) ? (
           <Badge tone={worst(n)!.severity}>up, with a problem</Badge>
         ) : (
           <State info={n} />

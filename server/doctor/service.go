@@ -1,0 +1,203 @@
+package doctor
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// This file says what clients suffer, and connects it with a cause.
+
+const (
+	// SlowStatement is the time above which a statement, or a wait for a lock, counts as slow.
+	SlowStatement = 500 * time.Millisecond
+	// Clients suffer if one statement in a hundred is slow or fails, and at least sufferersMin do. Fewer are usually reports or
+	// maintenance. Without a fault that needs attention anyway, it takes sufferersWarn of them for a warning.
+	sufferersMin, sufferersWarn = 5, 20
+	// ServiceTime is the shortest period that a Service covers. The longest is twice as long, if ServiceWatch.Observe is called at
+	// this interval.
+	ServiceTime = recentTime
+)
+
+// Service describes what the clients of a node have experienced in a period.
+type Service struct {
+	// Statements counts the queries, writes and commits that have ended. It leaves out the kinds that are often long, such as COPY.
+	Statements int64 `json:"statements,omitempty"`
+	// Slower counts those that took longer than each of some times. The shortest time is SlowStatement.
+	Slower map[time.Duration]int64 `json:"slower,omitempty"`
+	// Errors counts the errors by SQLSTATE. Users cannot choose other codes than the known ones.
+	Errors map[string]int64 `json:"errors,omitempty"`
+	// LockWaiters counts the transactions that wait for a lock on this node now, and have done so for SlowStatement.
+	LockWaiters int64 `json:"lock_waiters,omitempty"`
+}
+
+// plus returns s + sign*o.
+func (s Service) plus(o Service, sign int64) Service {
+	return Service{
+		Statements: s.Statements + sign*o.Statements, LockWaiters: s.LockWaiters + sign*o.LockWaiters,
+		Slower: addCounts(s.Slower, o.Slower, sign), Errors: addCounts(s.Errors, o.Errors, sign),
+	}
+}
+
+func addCounts[K comparable](a, b map[K]int64, sign int64) map[K]int64 {
+	sum := map[K]int64{}
+	maps.Copy(sum, a)
+	for k, n := range b {
+		sum[k] += sign * n
+	}
+	maps.DeleteFunc(sum, func(_ K, n int64) bool { return n <= 0 })
+	return sum
+}
+
+// ServiceWatch turns the counters of a node into the Service of the recent past. The zero value is ready for use. It is safe for
+// concurrent use.
+type ServiceWatch struct {
+	mu sync.Mutex
+	// older and newer are two readings of the counters, at least ServiceTime apart. at is the time of newer.
+	older, newer Service
+	at           time.Time
+}
+
+// Observe takes the counts since the start of the node.
+func (w *ServiceWatch) Observe(now time.Time, total Service) Service {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now.Sub(w.at) >= ServiceTime*9/10 { // a timer with this interval may fire a little earlier than the last time
+		w.older, w.newer, w.at = w.newer, total, now
+	}
+	return total.plus(w.older, -1)
+}
+
+// faultCodes are the SQLSTATEs, or their classes, that report a problem of the cluster: a lost connection, an unknown outcome, a lack
+// of resources, a timeout, a node that cannot serve, and bugs. Conflicts and violated constraints are a normal part of applications.
+var faultCodes = []string{"08", "40003", "53", timeoutCode, "57P03", "58", "XX"}
+
+const timeoutCode = "57014"
+
+// codeCauses has the checks that explain a certain SQLSTATE.
+var codeCauses = map[string]string{"53100": "disk-full", "53300": "connections"}
+
+// suffering is what the clients of all nodes suffer. A count is 0 if it is too small to matter.
+type suffering struct {
+	slow, failed, lockWaiters int64
+	// code is the most frequent SQLSTATE of the failed statements.
+	code string
+	// text has a sentence for each kind of suffering.
+	text string
+}
+
+func (e *exam) suffering() (s suffering) {
+	var sum Service
+	for _, n := range e.serving() {
+		sum = sum.plus(n.Vitals.Service, 1)
+	}
+	matters := func(n int64) bool { return n >= sufferersMin && n*100 >= sum.Statements }
+	var sentences []string
+
+	var failed int64
+	var code string
+	for _, c := range slices.Sorted(maps.Keys(sum.Errors)) {
+		if slices.ContainsFunc(faultCodes, func(class string) bool { return strings.HasPrefix(c, class) }) {
+			failed += sum.Errors[c]
+			if sum.Errors[c] > sum.Errors[code] {
+				code = c
+			}
+		}
+	}
+	if matters(failed) {
+		s.failed, s.code = failed, code
+		sentences = append(sentences, fmt.Sprintf("Clients have just got %d errors, mostly %s.", failed, code))
+	}
+	if slow := sum.Slower[SlowStatement]; matters(slow) {
+		longest := SlowStatement
+		for d, n := range sum.Slower {
+			if matters(n) {
+				longest = max(longest, d)
+			}
+		}
+		s.slow = slow
+		sentences = append(sentences, fmt.Sprintf("%d %% of the statements take longer than %s.", 100*sum.Slower[longest]/max(sum.Statements, slow), period(longest)))
+	}
+	if sum.LockWaiters >= sufferersMin {
+		s.lockWaiters = sum.LockWaiters
+		sentences = append(sentences, fmt.Sprintf("%d transactions wait for locks.", sum.LockWaiters))
+	}
+	s.text = strings.Join(sentences, " ")
+	return s
+}
+
+const listStatements = "SELECT calls, total_exec_time, query FROM pg_stat_statements ORDER BY 2 DESC LIMIT 10"
+
+// checkOverload blames no node, even if only one is busy: that node does its work, and another one would fare no better.
+func checkOverload(e *exam) {
+	s := e.suffering()
+	if s.slow == 0 && s.code != timeoutCode || slices.ContainsFunc(e.found, func(f Finding) bool { return f.harmsClients && f.reaches >= allRanges }) {
+		return
+	}
+	most := func(nodes []Node) bool { return len(nodes) > max(len(e.Nodes)/2, 1) }
+	having := func(is func(*Vitals) bool) []Node {
+		return slices.DeleteFunc(e.serving(), func(n Node) bool { return !is(n.Vitals) })
+	}
+	busy := having(func(v *Vitals) bool { return v.CPU.busy() })
+	var lack, more string
+	switch {
+	case most(having(func(v *Vitals) bool { return v.CPU.busy() || v.CPU.Recent.waits(1) })), len(busy) == len(e.all):
+		lack, more = "its nodes have no processor time left", "add nodes or processors"
+	case len(busy) > 0:
+		lack, more = "the load takes all processors of "+names(busy), "add processors. 'spanlite range list' shows whether one range has most of the load"
+	case most(having(func(v *Vitals) bool { return v.Disk.Usual >= slowSync })):
+		lack, more = "the disks of most nodes do not keep up", "use faster disks"
+	default:
+		return
+	}
+	e.report(Notice, "overload", 0, "The cluster is overloaded: %s.", lack).cause(allMachines).harms(true).
+		statement(listStatements).hint("The command lists the statements that take the most time. Make them cheaper, use smaller pools, or %s.", more)
+}
+
+// leadWithClients puts what clients suffer in front of the message of its most likely cause. That finding becomes the first one,
+// unless it is only a notice. The findings must be in the order of severity.
+func (e *exam) leadWithClients() {
+	s := e.suffering()
+	if s.text == "" {
+		return
+	}
+	i := slices.IndexFunc(e.found, func(f Finding) bool { return f.Check == codeCauses[s.code] })
+	if i < 0 {
+		i = slices.IndexFunc(e.found, func(f Finding) bool { return f.harmsClients })
+	}
+	if i < 0 {
+		i = len(e.found)
+		e.reportUnexplained(s)
+	}
+	f := e.found[i]
+	f.Message = s.text + " " + f.Message
+	if f.Severity == Notice && max(s.slow, s.failed, s.lockWaiters) >= sufferersWarn {
+		f.Severity = Warning
+	}
+	e.found = slices.Delete(e.found, i, i+1)
+	place := 0
+	if f.Severity == Notice {
+		place, _ = slices.BinarySearchFunc(e.found, Notice, func(o Finding, s Severity) int { return cmp.Compare(o.Severity.rank(), s.rank()) })
+	}
+	e.found = slices.Insert(e.found, place, f)
+}
+
+// reportUnexplained adds the finding for clients that suffer without a fault of a node.
+func (e *exam) reportUnexplained(s suffering) {
+	switch {
+	case s.lockWaiters > 0:
+		e.report(Notice, "lock-waits", 0, "Transactions compete for the same rows.").
+			statement("SELECT pid, pg_blocking_pids(pid), now() - xact_start AS open_for, query FROM pg_stat_activity WHERE wait_event_type = 'Lock'").
+			hint("The command lists the waiting sessions and their blockers. Make the transactions shorter, or use smaller pools.")
+	case s.slow > 0:
+		e.report(Notice, "statements-slow", 0, "No fault of a node explains this.").
+			statement(listStatements).hint("The command lists the statements that take the most time. Look at their plans with EXPLAIN ANALYZE.")
+	default:
+		e.report(Notice, "statements-fail", 0, "No fault of a node explains this.").
+			remedy("journalctl --unit=spanlite --lines=50").hint("Look for the text of the errors in the logs of the nodes and of the application.")
+	}
+}
