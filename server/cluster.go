@@ -52,6 +52,9 @@ func (c *cluster) Nodes(context.Context) ([]NodeInfo, error) {
 			Used: s.Load.UsedBytes, Ranges: s.Load.Ranges, Leases: s.Load.Leases, QPS: s.Load.QPS, Load: s.Load.CPU,
 			Start: c.net.roster.Member(s.Node).Start.Number,
 		}
+		if s.Alive {
+			info.Health = c.store.Host().Liveness().Health().Verdict(s.Store).State.String()
+		}
 		if clock := clocks[s.Store]; clock.Synchronized {
 			info.ClockBound, info.ClockError = &clock.Bound, &clock.Error
 		}
@@ -200,6 +203,8 @@ type NodeInfo struct {
 	Started  time.Time     `json:"started"`
 	Live     bool          `json:"live"`
 	Silent   time.Duration `json:"silent_ns"`
+	// Health is "well", "sick" or "recovering". It is empty unless the node is live.
+	Health string `json:"health"`
 	// Start is the number of the node's latest known start.
 	Start uint64 `json:"start"`
 	// These fields describe the node's store as of its last heartbeat.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"net"
-	"runtime"
 	"slices"
 	"strconv"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/catchup"
 	"github.com/spanlite/spanlite/server/doctor"
@@ -232,8 +232,20 @@ func (d *diagnosis) facts(parent context.Context, maxAge time.Duration) doctor.F
 	for i, node := range f.Nodes {
 		f.Nodes[i].Behind = behind[node.ID]
 	}
+	f.SlowLinks = d.slowLinks()
 	f.Now = d.cluster.clock.Date()
 	return f
+}
+
+func (d *diagnosis) slowLinks() (links []doctor.Link) {
+	nodes := map[keys.StoreID]keys.NodeID{}
+	for _, rec := range d.cluster.registry.Records() {
+		nodes[rec.Store] = rec.Node
+	}
+	for _, l := range d.cluster.store.Host().Liveness().Health().SlowLinks() {
+		links = append(links, doctor.Link{A: nodes[l[0]], B: nodes[l[1]]})
+	}
+	return links
 }
 
 // updateNodeFacts returns newer facts about the nodes. The collection is slow just after a failure, so the facts from its beginning
@@ -272,7 +284,11 @@ func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 		if s.State == liveness.Decommissioned {
 			continue
 		}
+		v := c.store.Host().Liveness().Health().Verdict(s.Store)
 		nodes = append(nodes, doctor.Node{
+			Health: doctor.Health{
+				Sick: v.State == health.Sick, Recovering: v.State == health.Recovering, For: v.For, Left: v.Left, Late: v.Delay, Disk: v.DiskDelay, Paused: v.Pause,
+			},
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
 			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Store],
 			Gateway: s.Gateway, Leases: int(s.Load.Leases),
@@ -364,16 +380,16 @@ func (d *diagnosis) observeLoad() (doctor.CPU, doctor.Service) {
 	}
 	ran, waited := cpuTimes(&d.proc.cfg.Process)
 	cpu := d.cpuWatch.Observe(time.Now(), ran, waited)
-	cpu.Processors = runtime.GOMAXPROCS(0)
+	cpu.Processors = d.proc.cfg.Process.Processors.Count
 	return cpu, d.serviceWatch.Observe(time.Now(), total)
 }
 
 func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 	cfg, p := &d.proc.cfg, d.proc
-	health, m := d.cluster.store.Health(), d.cluster.store.Metrics()
+	ranges, m := d.cluster.store.Health(), d.cluster.store.Metrics()
 	v := doctor.Vitals{
-		Unreplicated: health.Unreplicated,
-		Unavailable:  health.Unavailable, UnderReplicated: d.underReplicated.observe(health.UnderReplicated), Misplaced: d.misplaced.observe(health.Misplaced),
+		Unreplicated: ranges.Unreplicated,
+		Unavailable:  ranges.Unavailable, UnderReplicated: d.underReplicated.observe(ranges.UnderReplicated), Misplaced: d.misplaced.observe(ranges.Misplaced),
 		FailedReplicas: int(m.FailedReplicas.Load()), DifferingReplicas: int(m.ReplicasDiffer.Load()),
 		Connections: d.admin.wire.Connections(), MaxConnections: cfg.MaxConnections,
 		SharedFlags: map[string]string{

@@ -53,7 +53,7 @@ func (g *gateway) nodesView() *catalog.Virtual {
 		column("locality", types.Text), column("state", types.Text), column("live", types.Bool), column("version", types.Text),
 		column("started", types.TimestampTZ), column("silent_ms", types.Int8), column("ranges", types.Int8), column("leases", types.Int8),
 		column("used_bytes", types.Int8), column("available_bytes", types.Int8), column("capacity_bytes", types.Int8), column("qps", types.Float8),
-		column("load", types.Float8), column("clock_bound_ms", types.Float8), column("clock_error_ms", types.Float8))
+		column("load", types.Float8), column("clock_bound_ms", types.Float8), column("clock_error_ms", types.Float8), column("health", types.Text))
 	millis := func(d *time.Duration) types.Datum {
 		if d == nil {
 			return types.Null
@@ -67,7 +67,7 @@ func (g *gateway) nodesView() *catalog.Virtual {
 			timeDatum(n.Started), types.NewInt(int64(n.Silent / time.Millisecond)),
 			types.NewInt(int64(n.Ranges)), types.NewInt(int64(n.Leases)),
 			types.NewInt(n.Used), types.NewInt(n.Available), types.NewInt(n.Capacity), types.NewFloat(n.QPS), types.NewFloat(n.Load),
-			millis(n.ClockBound), millis(n.ClockError),
+			millis(n.ClockBound), millis(n.ClockError), textOrNull(n.Health),
 		}
 	})
 }

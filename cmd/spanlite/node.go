@@ -25,14 +25,14 @@ func newNode() *cobra.Command {
 }
 
 func nodeTable(nodes []server.NodeInfo) *table {
-	t := &table{columns: []string{"node", "live", "state", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "start", "started", "version"}}
+	t := &table{columns: []string{"node", "live", "state", "health", "address", "sql", "locality", "ranges", "leases", "load", "used_bytes", "available_bytes", "start", "started", "version"}}
 	for _, n := range nodes {
 		started := ""
 		if n.Started.Unix() > 0 { // the time comes with the first heartbeat
 			started = n.Started.Local().Format(time.DateTime)
 		}
 		t.rows = append(t.rows, []string{
-			n.Node.String(), strconv.FormatBool(n.Live), n.State, n.Addr, n.SQLAddr, n.Locality,
+			n.Node.String(), strconv.FormatBool(n.Live), n.State, n.Health, n.Addr, n.SQLAddr, n.Locality,
 			strconv.Itoa(int(n.Ranges)), strconv.Itoa(int(n.Leases)), strconv.FormatFloat(n.Load, 'f', 1, 64),
 			strconv.FormatInt(n.Used, 10), strconv.FormatInt(n.Available, 10),
 			strconv.FormatUint(n.Start, 10), started, n.Version,

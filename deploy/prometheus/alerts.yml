@@ -29,6 +29,18 @@ groups:
             Run "spanlite node status", read the log of the node, and start it again. If it is lost, add a new node and
             run "spanlite node decommission {{ $labels.node }}". A decommissioned node cannot return.
 
+      - alert: SpanliteNodeSick
+        expr: avg by (job, node) (avg_over_time(spanlite_node_sick[5m])) > 0.3
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} answers much later than the other nodes."
+          description: >-
+            Its leases have moved, and it fails /health. Its own clients are slow, and all writes may be if another node
+            fails.
+          action: >-
+            Run "spanlite doctor", which says whether the processor, the disk or the network is the likely cause.
+
       - alert: SpanliteScrapeFails
         expr: up{job=~"spanlite.*"} == 0
         for: 3m

@@ -6,6 +6,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'spanlite_node_live{job="spanlite",instance="a",node="n3"}', values: '1x200'}
+      - {series: 'spanlite_node_sick{job="spanlite",instance="a",node="n2"}', values: '0x100 1 0x98'}
       - {series: 'up{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_ready{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'process_start_time_seconds{job="spanlite",instance="a"}', values: '5x200'}
@@ -65,6 +66,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'spanlite_node_live{job="spanlite",instance="a",node="n3"}', values: '0x200'}
+      - {series: 'spanlite_node_sick{job="spanlite",instance="a",node="n2"}', values: '1x200'}
       - {series: 'up{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_ready{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'process_start_time_seconds{job="spanlite",instance="a"}', values: '5+60x200'}
@@ -109,6 +111,7 @@ tests:
         exp_samples:
           - {labels: '{alertname="SpanliteClusterDown"}', value: 1}
           - {labels: '{alertname="SpanliteNodeDown"}', value: 1}
+          - {labels: '{alertname="SpanliteNodeSick"}', value: 1}
           - {labels: '{alertname="SpanliteScrapeFails"}', value: 1}
           - {labels: '{alertname="SpanliteNodeNotReady"}', value: 1}
           - {labels: '{alertname="SpanliteNodeRestarts"}', value: 1}

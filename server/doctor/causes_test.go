@@ -90,7 +90,12 @@ func TestCauses(t *testing.T) {
 			f.n(1).Health, f.n(1).Vitals.Disk, f.n(1).Vitals.UnderReplicated.Ranges = sick, Disk{Stalls: 9, Longest: time.Second}, 5
 			f.n(1).Health.Paused, f.n(1).Health.Disk = 900*ms, 900*ms
 			f.n(2).Vitals, f.n(2).Silent, f.n(3).Vitals, f.n(3).Silent = nil, 2*time.Second, nil, 2*time.Second
-		}, []NodeID{1}, "warning node-sick 1: n1 has been sick for 12 seconds: it answers 600 ms late, probably because its process pauses or gets no processor."},
+		}, []NodeID{1}, "warning node-sick 1: n1 has been sick for 12 seconds: it answers late, probably because its process pauses or gets no processor."},
+		{"asked through a node with a slow network", 3, func(f *Facts) {
+			f.n(1).Health = sick
+			f.n(1).Health.Late, f.n(1).Health.Disk, f.n(1).Health.Paused = ms, ms, ms
+		},
+			[]NodeID{1}, "warning node-sick 1: n1 has been sick for 12 seconds: it answers late, probably because its network is slow."},
 		{"asked through a slow node without a verdict", 3, func(f *Facts) { f.n(2).Vitals, f.n(3).Vitals = nil, nil },
 			nil, "warning unchecked 0: n2 and n3 have not answered in time, so they were not checked."},
 		{"sick node and another fault", 3, func(f *Facts) { f.n(2).Health, f.n(3).Vitals.Disk.Usual = sick, 200*ms }, []NodeID{2, 3},

@@ -29,7 +29,7 @@ func (t CPUTimes) waits(ratio time.Duration) bool {
 type CPU struct {
 	Recent  CPUTimes `json:"recent"`
 	Lasting CPUTimes `json:"lasting"`
-	// Processors is the number of threads that the node can run at once.
+	// Processors is the number of processors that the node may use, or 0 if it is unknown.
 	Processors int `json:"processors,omitempty"`
 }
 

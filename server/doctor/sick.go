@@ -5,15 +5,19 @@ import "time"
 // Health is the verdict of most other nodes on how fast a node serves them (package raftgroup/health). It is zero for a well node.
 type Health struct {
 	// A recovering node answers in time again, and is on probation. For is the time since the node became sick, or began to recover.
+	// Left is the rest of the probation.
 	Sick, Recovering bool
-	For              time.Duration
+	For, Left        time.Duration
 	// Late is how much later than usual the node answers. Disk and Paused are the delays that the node itself has measured, in its
-	// syncs and in the running of its process.
+	// syncs and in the running of its process. A node does not know Late about itself.
 	Late, Disk, Paused time.Duration
 }
 
 // Link is a pair of well nodes that find only each other slow.
 type Link struct{ A, B NodeID }
+
+// pauseMin is the shortest pause that can make a node sick. Healthy processes have shorter ones.
+const pauseMin = 20 * time.Millisecond
 
 // askedSickNode reports whether a sick node has collected the facts. Late answers then say nothing about the other nodes.
 func (e *exam) askedSickNode() bool {
@@ -26,7 +30,7 @@ func checkSickNodes(e *exam) {
 		h := n.Health
 		if h.Recovering {
 			e.report(Notice, "node-recovering", n.ID, "%s was sick, and has answered in time for %s.", n.subject(), period(h.For)).
-				remedy("spanlite node status").hint("This ends by itself. After a probation, the node serves as before.")
+				remedy("spanlite node status").hint("This ends by itself. The node is on probation for another %s, and gets no leases until then.", period(h.Left))
 		}
 		if !h.Sick {
 			continue
@@ -34,9 +38,9 @@ func checkSickNodes(e *exam) {
 		// A pause of the process also lengthens the syncs that it interrupts, so pauses come first.
 		cause, remedy, advice := "its network is slow", "ping -c 20 OTHER_NODE", "Look for delay and lost packets, and for other traffic that fills the link."
 		switch {
-		case h.Paused > 0 && h.Paused >= h.Late/3, n.Vitals != nil && n.Vitals.CPU.Recent.waits(starvedRatio):
+		case h.Paused >= max(h.Late/3, pauseMin), n.Vitals != nil && n.Vitals.CPU.Recent.waits(starvedRatio):
 			cause, remedy, advice = "its process pauses or gets no processor", "vmstat 1 5", "Look for swapping, other programs, and the CPU limit of the container."
-		case h.Disk > 0 && h.Disk >= h.Late/3:
+		case h.Disk >= max(h.Late/3, slowSync), n.Vitals != nil && n.Vitals.Disk.Usual >= slowSync:
 			cause, remedy, advice = "its disk is slow", "iostat -x 1 5", "Look for other users of the disk, the limit of a cloud volume, and errors in dmesg."
 		}
 		done, spread := "The cluster has moved its leases away, and returns them after a probation once the node is well.", allPeers
@@ -49,7 +53,11 @@ func checkSickNodes(e *exam) {
 		case n.Leases > 0:
 			done = "The cluster is moving its " + count(n.Leases, "lease") + " away, and returns leases after a probation once the node is well."
 		}
-		e.report(Warning, "node-sick", n.ID, "%s has been sick for %s: it answers %s late, probably because %s.", n.subject(), period(h.For), period(h.Late), cause).
+		late := period(h.Late) + " late"
+		if n.ID == e.Self {
+			late = "late"
+		}
+		e.report(Warning, "node-sick", n.ID, "%s has been sick for %s: it answers %s, probably because %s.", n.subject(), period(h.For), late, cause).
 			cause(spread).harms(true).
 			remedy("%s", remedy).hint("Run this %s. %s The node fails /health, so that load balancers avoid it. %s", n.place(), advice, done)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/timesync"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -31,6 +32,7 @@ type Local struct {
 	Transport *transport.GRPC
 	Dialer    *rpc.Dialer
 	Nodes     *liveness.Registry
+	Health    *health.Monitor
 	Version   *clusterversion.Gate
 	SQL       *observe.Metrics
 	// Memory is the memory for queries, and MemoryBytes its size.
@@ -114,8 +116,13 @@ func (l Local) reportSQL(r *report) {
 }
 
 func (l Local) reportPeers(r *report) {
-	for _, s := range l.Nodes.DataNodes() {
-		if node := s.Node.String(); s.State != liveness.Decommissioned {
+	for _, s := range l.Nodes.Snapshot() {
+		if s.State == liveness.Decommissioned {
+			continue
+		}
+		node, sick := s.Node.String(), l.Health.Verdict(s.Store).State == health.Sick
+		r.gauge("node_sick", "1 if most nodes find that the node or gateway answers much later than the others, otherwise 0.", oneIf(sick), "node", node)
+		if !s.Gateway {
 			r.gauge("node_live", "1 if this node receives heartbeats from the other node, otherwise 0.", oneIf(s.Alive), "node", node)
 		}
 	}

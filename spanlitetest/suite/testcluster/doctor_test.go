@@ -123,6 +123,44 @@ func TestFindingsBeginWithClients(t *testing.T) {
 	})
 }
 
+// TestFindingsOfASickNode delays the messages of each node in turn. All nodes, also the slow one, must blame only that one.
+func TestFindingsOfASickNode(t *testing.T) {
+	for slow := 1; slow <= gatewayNode; slow++ {
+		Simulate(t, func(t *testing.T) {
+			c, _ := withGatewayNode(t, cluster.Options{})
+			time.Sleep(10 * time.Second)
+			for other := 1; other <= gatewayNode; other++ {
+				if other != slow {
+					c.Net.Slow(cluster.HostName(other), cluster.HostName(slow), 600*time.Millisecond)
+				}
+			}
+			time.Sleep(15 * time.Second)
+			for via := 1; via <= gatewayNode; via++ {
+				require.Equal(t, []string{fmt.Sprint("node-sick/", slow)}, problems(t, c, via), "through n%d", via)
+			}
+			witness := 1 + slow%3
+			require.Contains(t, findings(t, c.Node(witness))["node-sick"].Message, "its network is slow")
+			require.Equal(t, [][]string{{fmt.Sprint(slow)}}, exec(t, connect(t, c, witness), "SELECT node FROM spanlite_nodes WHERE health = 'sick'"))
+			c.Heal()
+			awaitProblem(t, c, witness, 30*time.Second, "")
+			require.EqualValues(t, slow, findings(t, c.Node(witness))["node-recovering"].Node)
+		})
+	}
+}
+
+func TestFindingsOfASlowLink(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.New(t, cluster.Options{Nodes: 5})
+		time.Sleep(10 * time.Second)
+		c.Net.Slow(cluster.HostName(1), cluster.HostName(3), 600*time.Millisecond)
+		time.Sleep(15 * time.Second)
+		for via := 1; via <= 5; via++ {
+			require.Equal(t, []string{"link-slow/1"}, problems(t, c, via), "through n%d", via)
+			require.EqualValues(t, 3, findings(t, c.Node(via))["link-slow"].Peer)
+		}
+	})
+}
+
 func TestFindingsOfAReplacement(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{Nodes: 4})

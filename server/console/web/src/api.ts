@@ -10,6 +10,7 @@ export interface NodeInfo {
   version: string;
   started: string;
   live: boolean;
+  health: "well" | "sick" | "recovering" | "";
   silent_ns: number;
   capacity_bytes: number;
   available_bytes: number;

@@ -13,7 +13,7 @@ export function Nodes({ status }: { status: Status }) {
     {
       title: "State",
       cell: (n) =>
-        n.live && (n.state === "live" || n.state === "gateway") && worst(n) ? (
+        n.live && n.health !== "sick" && (n.state === "live" || n.state === "gateway") && worst(n) ? (
           <Badge tone={worst(n)!.severity}>up, with a problem</Badge>
         ) : (
           <State info={n} />
@@ -82,6 +82,8 @@ function State({ info: n }: { info: NodeInfo }) {
     ) : (
       <Badge tone="warning">drained</Badge>
     );
+  if (n.health === "sick") return <Badge tone="warning">sick</Badge>;
+  if (n.health === "recovering") return <Badge tone="notice">recovering</Badge>;
   return <Badge tone="good">up</Badge>;
 }
 
