@@ -104,6 +104,10 @@ func TestCauses(t *testing.T) {
 		{"sick and then dead", 3, func(f *Facts) { f.kill(2); f.n(2).Health = sick }, []NodeID{2}, "warning node-down 2: n2 has been down for 12 seconds."},
 		{"recovering", 3, func(f *Facts) { f.n(2).Health = Health{Recovering: true, For: 5 * time.Second} },
 			nil, "notice node-recovering 2: n2 was sick, and has answered in time for 5 seconds."},
+		{"just recovered", 3, func(f *Facts) {
+			f.n(2).Health, f.n(1).Vitals.Service = Health{Recovering: true, For: 5 * time.Second}, slowService
+		},
+			[]NodeID{2}, "warning node-recovering 2: " + slowText + "n2 was sick, and has answered in time for 5 seconds."},
 		{"slow link", 3, func(f *Facts) { f.SlowLinks, f.n(3).Behind, f.n(3).Clock.Bound = []Link{{3, 1}}, 2, 400*ms },
 			[]NodeID{1, 3}, "warning link-slow 1: The network between n1 and n3 is slow, although both serve the other nodes in time."},
 		{"slow timekeeper", 5, func(f *Facts) {

@@ -75,7 +75,8 @@ type Finding struct {
 var checks = []func(*exam){
 	checkStrangers, checkQuorum, checkDownNodes, checkDownGateways, checkDisks, checkSickNodes, checkSlowLinks,
 	checkTimekeeper, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
-	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkOverload, checkCPU, checkPlacement, checkCrossing,
+	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkOverload, checkRecoveringNodes,
+	checkCPU, checkPlacement, checkCrossing,
 	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule, checkStandby,

@@ -26,15 +26,8 @@ func (e *exam) askedSickNode() bool {
 
 func checkSickNodes(e *exam) {
 	// A node that is down, or whose disk hangs, has a more exact finding.
-	for _, n := range e.everyNode(func(n Node) bool { return !n.Down && !n.DiskFailed && !n.hangs() }) {
+	for _, n := range e.everyNode(func(n Node) bool { return n.Health.Sick && !n.Down && !n.DiskFailed && !n.hangs() }) {
 		h := n.Health
-		if h.Recovering {
-			e.report(Notice, "node-recovering", n.ID, "%s was sick, and has answered in time for %s.", n.subject(), period(h.For)).
-				remedy("spanlite node status").hint("This ends by itself. The node is on probation for another %s, and gets no leases until then.", period(h.Left))
-		}
-		if !h.Sick {
-			continue
-		}
 		// A pause of the process also lengthens the syncs that it interrupts, so pauses come first.
 		cause, remedy, advice := "its network is slow", "ping -c 20 OTHER_NODE", "Look for delay and lost packets, and for other traffic that fills the link."
 		switch {
@@ -60,6 +53,15 @@ func checkSickNodes(e *exam) {
 		e.report(Warning, "node-sick", n.ID, "%s has been sick for %s: it answers %s, probably because %s.", n.subject(), period(h.For), late, cause).
 			cause(spread).harms(true).
 			remedy("%s", remedy).hint("Run this %s. %s The node fails /health, so that load balancers avoid it. %s", n.place(), advice, done)
+	}
+}
+
+// checkRecoveringNodes comes after checkOverload. A past sickness explains slow statements only if no present cause does.
+func checkRecoveringNodes(e *exam) {
+	for _, n := range e.everyNode(func(n Node) bool { return n.Health.Recovering && !n.Down && !n.hangs() }) {
+		h := n.Health
+		e.report(Notice, "node-recovering", n.ID, "%s was sick, and has answered in time for %s.", n.subject(), period(h.For)).harms(h.For < failoverMemory).
+			remedy("spanlite node status").hint("This ends by itself. The node is on probation for another %s, and gets no leases until then.", period(h.Left))
 	}
 }
 
