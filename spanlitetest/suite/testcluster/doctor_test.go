@@ -92,6 +92,75 @@ func TestFindingsNameTheNode(t *testing.T) {
 	})
 }
 
+func TestFindingsOfAGatewayNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := withGatewayNode(t, cluster.Options{})
+		require.Empty(t, problems(t, c, 1))
+		require.Empty(t, problems(t, c, gatewayNode))
+		c.SkewClock(gatewayNode, time.Second)
+		awaitProblem(t, c, 1, 5*time.Second, "clock/4")
+		awaitProblem(t, c, gatewayNode, 0, "clock/4")
+		c.SkewClock(gatewayNode, 0)
+		c.Kill(gatewayNode)
+		awaitProblem(t, c, 1, 6*time.Second, "node-down/4")
+		require.NoError(t, c.Restart(t.Context(), gatewayNode))
+		awaitProblem(t, c, 1, 2*time.Second, "")
+	})
+}
+
+func TestFindingsBeginWithClients(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := withGatewayNode(t, cluster.Options{})
+		exec(t, s, "SET statement_timeout = '800ms'")
+		for range 25 {
+			_, err := s.Exec(t.Context(), "SELECT pg_sleep(1)")
+			require.Error(t, err)
+		}
+		require.Regexp(t, `^Clients have just got [12]\d errors, mostly 57014. 100 % of the statements take longer than 700 ms. No fault`,
+			findings(t, c.Node(1))["statements-slow"].Message)
+		time.Sleep(2 * doctor.ServiceTime)
+		require.NotContains(t, findings(t, c.Node(1)), "statements-slow")
+	})
+}
+
+// TestFindingsOfASickNode delays the messages of each node in turn. All nodes, also the slow one, must blame only that one.
+func TestFindingsOfASickNode(t *testing.T) {
+	for slow := 1; slow <= gatewayNode; slow++ {
+		Simulate(t, func(t *testing.T) {
+			c, _ := withGatewayNode(t, cluster.Options{})
+			time.Sleep(10 * time.Second)
+			for other := 1; other <= gatewayNode; other++ {
+				if other != slow {
+					c.Net.Slow(cluster.HostName(other), cluster.HostName(slow), 600*time.Millisecond)
+				}
+			}
+			time.Sleep(15 * time.Second)
+			for via := 1; via <= gatewayNode; via++ {
+				require.Equal(t, []string{fmt.Sprint("node-sick/", slow)}, problems(t, c, via), "through n%d", via)
+			}
+			witness := 1 + slow%3
+			require.Contains(t, findings(t, c.Node(witness))["node-sick"].Message, "its network is slow")
+			require.Equal(t, [][]string{{fmt.Sprint(slow)}}, exec(t, connect(t, c, witness), "SELECT node FROM spanlite_nodes WHERE health = 'sick'"))
+			c.Heal()
+			awaitProblem(t, c, witness, 30*time.Second, "")
+			require.EqualValues(t, slow, findings(t, c.Node(witness))["node-recovering"].Node)
+		})
+	}
+}
+
+func TestFindingsOfASlowLink(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.New(t, cluster.Options{Nodes: 5})
+		time.Sleep(10 * time.Second)
+		c.Net.Slow(cluster.HostName(1), cluster.HostName(3), 600*time.Millisecond)
+		time.Sleep(15 * time.Second)
+		for via := 1; via <= 5; via++ {
+			require.Equal(t, []string{"link-slow/1"}, problems(t, c, via), "through n%d", via)
+			require.EqualValues(t, 3, findings(t, c.Node(via))["link-slow"].Peer)
+		}
+	})
+}
+
 func TestFindingsOfAReplacement(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{Nodes: 4})

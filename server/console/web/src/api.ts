@@ -10,6 +10,7 @@ export interface NodeInfo {
   version: string;
   started: string;
   live: boolean;
+  health: "well" | "sick" | "recovering" | "";
   silent_ns: number;
   capacity_bytes: number;
   available_bytes: number;
@@ -25,6 +26,8 @@ export interface Finding {
   severity: "critical" | "warning" | "notice";
   check: string;
   node: number;
+  /** The second node of a problem between two nodes. */
+  peer?: number;
   message: string;
   remedy: string;
   /** Says when and where to run the remedy. */
@@ -37,7 +40,7 @@ export interface Status {
   cluster: string;
   version: string;
   nodes: NodeInfo[];
-  /** The worst finding is first. */
+  /** First is the finding from which clients suffer, and then the worst. */
   findings: Finding[] | null;
 }
 
