@@ -96,7 +96,7 @@ var Mutations = []Mutation{
 	TrustReceipts,
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
-	NarrowInterval, SkipWait, SkipSnapshotWait,
+	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
 	TidyVoidVersions,
 }

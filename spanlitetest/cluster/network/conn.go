@@ -147,9 +147,13 @@ func (p *pipe) write(b []byte) (int, error) {
 
 // append adds a segment. The caller holds mu.
 func (p *pipe) append(s segment) {
-	s.at = time.Now().Add(p.net.travel(p.link) + p.net.queue(p.link.to, len(s.data)))
-	if n := len(p.segments); n > 0 && p.segments[n-1].at.After(s.at) {
-		s.at = p.segments[n-1].at
+	var previous time.Time
+	if n := len(p.segments); n > 0 {
+		previous = p.segments[n-1].at
+	}
+	s.at = p.net.degrade(p.link, len(s.data), time.Now().Add(p.net.travel(p.link)+p.net.queue(p.link.to, len(s.data))), previous)
+	if previous.After(s.at) {
+		s.at = previous
 	}
 	p.net.record(p.link, s)
 	p.segments = append(p.segments, s)

@@ -21,12 +21,13 @@ import (
 // but does not lose them. The hosts do not notice a partition, except by the silence. All faults apply to one direction. Network
 // is safe for concurrent use.
 type Network struct {
-	mu    sync.Mutex
-	rng   *rand.Rand
-	hosts map[string]*Host
-	cut   map[link]bool
-	slow  map[link]time.Duration // additional delays
-	delay time.Duration
+	mu       sync.Mutex
+	rng      *rand.Rand
+	hosts    map[string]*Host
+	cut      map[link]bool
+	slow     map[link]time.Duration // additional delays
+	degraded map[link]*degraded
+	delay    time.Duration
 	// jitter is the maximum random addition to delay.
 	jitter time.Duration
 	pipes  map[link]map[*pipe]struct{}
@@ -57,7 +58,7 @@ func New(seed uint64) *Network {
 	return &Network{
 		rng: rand.New(rand.NewPCG(seed, 0x6e6574)), hosts: make(map[string]*Host),
 		cut: make(map[link]bool), slow: make(map[link]time.Duration), pipes: make(map[link]map[*pipe]struct{}),
-		delay: 200 * time.Microsecond, jitter: 300 * time.Microsecond, changed: make(chan struct{}),
+		delay: 200 * time.Microsecond, jitter: 300 * time.Microsecond, changed: make(chan struct{}), degraded: make(map[link]*degraded),
 	}
 }
 
@@ -114,7 +115,7 @@ func (n *Network) setCut(cut bool, links ...link) {
 	}
 }
 
-// Heal ends all cuts and removes the additional delays of Slow.
+// Heal ends all cuts and removes the effects of Slow and Degrade.
 func (n *Network) Heal() {
 	n.mu.Lock()
 	var links []link
@@ -124,6 +125,7 @@ func (n *Network) Heal() {
 		}
 	}
 	clear(n.slow)
+	clear(n.degraded)
 	n.mu.Unlock()
 	n.setCut(false, links...)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/spanlitetest/suite/sim/history"
 	"github.com/spanlite/spanlite/spanlitetest/suite/soak"
+	"github.com/spanlite/spanlite/spanlitetest/suite/testcluster"
 )
 
 // mutants has the runs in which each mutation is detected soonest.
@@ -44,6 +45,7 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.NarrowInterval:     distant(history.Serializable, Drift),
 	invariant.SkipWait:           distant(history.Serializable, Drift),
 	invariant.SkipSnapshotWait:   distant(history.RepeatableRead, Drift, MoveLease),
+	invariant.HideSnapshots:      distant(history.RepeatableRead, Drift),
 
 	invariant.PassUnpushed:         spilling(history.RepeatableRead, SlowLink),
 	invariant.UseProvisionalTime:   spilling(history.RepeatableRead, SlowLink),
@@ -98,6 +100,13 @@ func TestMutations(t *testing.T) {
 			t.Errorf("not caught in %d runs", soak.MutationSeeds)
 		})
 	}
+}
+
+// TestMutationsOfHealth leaves the leases on a sick node. The checker of TestSickNode must notice.
+func TestMutationsOfHealth(t *testing.T) {
+	invariant.Mutate(invariant.SickKeepsLeases)
+	defer invariant.Mutate("")
+	testcluster.Simulate(t, func(t *testing.T) { require.Contains(t, strings.Join(suffer(t, 0), "\n"), "READ COMMITTED takes") })
 }
 
 // verdict returns the fingerprint of a run and the kinds of its anomalies.

@@ -69,7 +69,7 @@ const (
 // AllFaults has the faults for a burst, except Upgrade. Frequent ones appear several times.
 var AllFaults = []Fault{
 	Isolate, OneWay, Bridge, Crash, Crash, CrashAll, StopNode, JumpClock, JumpClock, WrongClock, Drift, Pause, Migrate, StallDisk, SlowLink, ResetConns,
-	MoveLease, MoveLease, MoveLease, Split, Split, Merge, MoveReplica, Decommission, Decommission, Drain, Placement, Placement, Hotspot,
+	MoveLease, MoveLease, MoveLease, Split, Split, Merge, MoveReplica, Decommission, Decommission, Drain, Placement, Placement, Hotspot, Sicken, Sicken,
 }
 
 // nemesis causes the faults. Its schedule depends only on the seed. The effect of its administrative calls depends on the state
@@ -212,6 +212,8 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		n.upgrade(ctx, node)
 	case Placement:
 		n.place(ctx, node)
+	case Sicken:
+		n.sicken(ctx, node, hold)
 	case Hotspot:
 		n.hotspot(ctx, node)
 	default:
