@@ -14,7 +14,7 @@ import (
 	"github.com/spanlite/spanlite/raftgroup/transport"
 )
 
-// Config configures a Host. Clock, file system, network and randomness are fields, so that a simulation can replace them.
+// Config configures a Host. Clock, file system and network are fields, so that a simulation can replace them.
 type Config struct {
 	// Store is this store's id. Required.
 	Store StoreID
@@ -29,8 +29,6 @@ type Config struct {
 	SnapshotDir string
 	// Transport connects this store with the others. It is nil if the cluster has only one store. The Host starts and closes it.
 	Transport transport.Transport
-	// Seed is the seed of the random election delays. Default: derived from Store and the clock.
-	Seed uint64
 
 	// Workers is the number of goroutines that process groups in the background. The default is half of the
 	// processors, and at least 4. Each may wait for a sync, so a small machine needs more workers than processors.
@@ -191,9 +189,6 @@ func (c Config) withDefaults() Config {
 	}
 	if c.FS != nil && c.SnapshotDir == "" {
 		c.SnapshotDir = c.FS.PathJoin(c.Dir, "snapshots")
-	}
-	if c.Seed == 0 && c.Clock != nil {
-		c.Seed = uint64(c.Clock.Physical())<<16 ^ uint64(c.Store)
 	}
 	return c
 }

@@ -68,7 +68,8 @@ type process struct {
 	store, log       string
 	listen, sql, web string
 	join             string
-	filesMax         int // maximum number of open files of the process, if not 0
+	filesMax         int                   // maximum number of open files of the process, if not 0
+	launch           func(*exec.Cmd) error // starts the command
 	cmd              *exec.Cmd
 	exited           chan struct{}
 	err              error // exit error, valid after exited is closed
@@ -130,7 +131,7 @@ func newClusterOf(t *testing.T, bin string, n int, flags ...string) *cluster {
 
 // add creates the folder and the addresses of another node.
 func (c *cluster) add() *process {
-	p := &process{c: c, i: len(c.nodes) + 1}
+	p := &process{c: c, i: len(c.nodes) + 1, launch: (*exec.Cmd).Start}
 	p.store = filepath.Join(c.dir, fmt.Sprintf("n%d", p.i))
 	p.log = p.store + ".log"
 	p.listen, p.sql, p.web = freeAddr(c.t), freeAddr(c.t), freeAddr(c.t)
@@ -179,7 +180,7 @@ func (p *process) start() {
 	cmd.Env = append(os.Environ(), "GOTRACEBACK=all")
 	// The nodes must end if the test process is killed.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	require.NoError(t, cmd.Start())
+	require.NoError(t, p.launch(cmd))
 	p.cmd, p.exited = cmd, make(chan struct{})
 	exited := p.exited
 	go func() {

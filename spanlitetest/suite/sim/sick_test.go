@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -47,6 +48,8 @@ type ward struct {
 	c *cluster.Cluster
 	// table is the range of the clients' table.
 	table uint64
+	// balancer is the host that asks for /health.
+	balancer *network.Host
 
 	mu sync.Mutex
 	// latencies has the durations of the transactions that have ended, by node and level.
@@ -62,6 +65,7 @@ func newWard(t *testing.T, seed uint64, stores int, configure func(node int, cfg
 			configure(node, cfg)
 		}
 	}})
+	w.balancer = w.c.Net.Host("balancer")
 	s, err := testcluster.Connect(t.Context(), w.c, 1)
 	require.NoError(t, err)
 	defer s.Close(t.Context())
@@ -164,11 +168,9 @@ func (w *ward) others(node int) (hosts []string) {
 
 // unhealthy returns the nodes that fail /health.
 func (w *ward) unhealthy() (nodes []int) {
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return w.balancer.Dial(ctx, addr) }
+	client := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 	for node := 1; node <= w.c.Nodes(); node++ {
-		dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
-			return w.c.Config(node).DialFunc(ctx, network, addr)
-		}
-		client := http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 		answer, err := client.Get("http://" + httpAddr(node) + "/health")
 		require.NoError(w.t, err)
 		require.NoError(w.t, answer.Body.Close())
@@ -186,12 +188,8 @@ func (w *ward) blamed(asked int) (nodes []int, findings []doctor.Finding) {
 		findings = d.Findings
 		return err
 	}))
-	for _, f := range findings {
-		for _, node := range []uint32{f.Node, f.Peer} {
-			if node != 0 && f.Severity != doctor.Notice {
-				nodes = append(nodes, int(node))
-			}
-		}
+	for _, node := range doctor.Suspects(findings) {
+		nodes = append(nodes, int(node))
 	}
 	return nodes, findings
 }
@@ -246,7 +244,7 @@ func suffer(t *testing.T, seed uint64) (wrong []string) {
 // TestSickNode checks the latency of the clients of healthy nodes, /health, and the findings of the doctor.
 func TestSickNode(t *testing.T) {
 	soak.Rounds(t, 9, func(t *testing.T, seed uint64) {
-		testcluster.SimulateSeed(t, seed, nil, func(t *testing.T) { require.Empty(t, suffer(t, seed)) })
+		testcluster.SimulateSeed(t, seed, new(atomic.Bool), func(t *testing.T) { require.Empty(t, suffer(t, seed)) })
 	})
 }
 
