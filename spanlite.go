@@ -89,7 +89,7 @@ var ErrClosed = errors.New("spanlite: server is closed")
 // Start starts a node and returns when it is ready. ctx limits only the start. Close stops the node.
 func Start(ctx context.Context, opts Options) (*Server, error) {
 	cfg := server.Config{
-		StoreDir: opts.Dir, EncryptionKey: opts.EncryptionKey, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
+		StoreDir: opts.Dir, Encryption: server.Encryption{Key: opts.EncryptionKey}, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
 		CacheBytes: opts.CacheBytes, SQLMemoryBytes: opts.MemoryBytes, GCTTL: opts.GCTTL, Logger: opts.Logger,
 		DictionaryDir: opts.DictionaryDir, ExtensionDir: opts.ExtensionDir,
 		Parts: server.Parts{Console: opts.Console, Buckets: opts.Buckets},

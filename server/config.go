@@ -41,8 +41,8 @@ const (
 type Config struct {
 	// StoreDir is the folder for the node's data. If it is empty, the store is in memory.
 	StoreDir string
-	// EncryptionKey provides the key that encrypts the store and temporary files. If it is nil, they are plain.
-	EncryptionKey encryption.Source
+	// Encryption says whether the store is encrypted.
+	Encryption Encryption
 
 	// ListenAddr is the address for other nodes and administrators, and SQLAddr that for clients. With "none", the node opens no
 	// socket (embedded mode). HTTPAddr is the address for the console and metrics; if it is empty, there are none.
@@ -107,6 +107,14 @@ type Config struct {
 	Parts
 	Process
 	Simulation
+}
+
+// Encryption has the options for encryption at rest.
+type Encryption struct {
+	// Key provides the key that encrypts the store and temporary files. If it is nil, they are plain.
+	Key encryption.Source
+	// Optional lets a node without a Key store the rows of an encrypted cluster, or of its backup, as plain text.
+	Optional bool
 }
 
 // Startup has the options that determine how a node treats its store at the start.

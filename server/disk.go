@@ -34,7 +34,7 @@ func openDisk(ctx context.Context, p *process) (*disk, error) {
 		opts.MemTableBytes = 16 << 20
 		opts.BulkBytes, opts.GapSteps, opts.GapBytes = 4<<10, 2, 32<<10 // tests have little data
 	}
-	storeKeys, err := p.folder.unlock(ctx, p.cfg.EncryptionKey)
+	storeKeys, err := p.folder.unlock(ctx, p.cfg.Encryption.Key)
 	if err != nil {
 		return nil, err
 	}

@@ -31,6 +31,7 @@
 //	watchForRecovery      ends the node if the others were recovered without it
 //	sweepGatewayNodes     removes the gateway nodes that have ended (gatewaynode.go)
 //	convertFiles          gives the files of an encrypted store the newest key
+//	watchKey              checks that the key of an encrypted store can still be read
 //	keepBallast           creates the ballast file
 //	retention.Keeper.Run  limits the history of a node in memory
 //	protectSnapshots      keeps the old versions that long transactions read

@@ -61,12 +61,61 @@ func (f *folder) adoptKey(storeKeys []encryption.Key) error {
 	return errors.Join(f.encrypted.Rotate(storeKeys), storage.SyncDir(f.fs, f.dir), lock.Close())
 }
 
+// onlyPlain reports whether the node must refuse the rows of an encrypted cluster. A gateway node stores no rows, and always encrypts
+// its temporary files.
+func (c *Config) onlyPlain() bool {
+	return c.Encryption.Key == nil && !c.Encryption.Optional && !c.Gateway
+}
+
+// needsKey returns the refusal of a store without a key.
+func needsKey(reason string) error {
+	return fmt.Errorf("%s, but this store has no key and would keep the rows as plain text: "+
+		"add --encryption-key-file or --encryption-key-command, or accept plain text with --allow-unencrypted", reason)
+}
+
+// checkPlainRestart refuses a plain store if most nodes of its cluster are encrypted. It runs before the node receives any rows.
+//
+// One encrypted node is enough to refuse a new store (store.Store.Admit), but not an existing one. Otherwise, a power failure after
+// the first step of a rolling encryption would leave the cluster without a quorum.
+func (nw *network) checkPlainRestart() error {
+	if !nw.proc.cfg.onlyPlain() {
+		return nil
+	}
+	saved, err := liveness.Saved(nw.disk.engine)
+	if err != nil {
+		return err
+	}
+	records := map[keys.NodeID]liveness.Record{}
+	for _, r := range saved {
+		records[r.Node] = *r
+	}
+	for _, r := range append(nw.roster.Records(), nw.record()) { // these nodes may have got keys while this one was down
+		r.State = records[r.Node].State
+		records[r.Node] = r
+	}
+	if encrypted, plain := liveness.CountEncrypted(slices.Collect(maps.Values(records))); encrypted > plain {
+		return needsKey(fmt.Sprintf("%d of the %d nodes of the cluster are encrypted", encrypted, encrypted+plain))
+	}
+	return nil
+}
+
+// watchKey logs when the store key can no longer be read, and when it is back.
+func (p *process) watchKey(ctx context.Context) {
+	p.folder.encrypted.Watch(ctx, p.cfg.Encryption.Key, func(err error) {
+		if err == nil {
+			p.log.Info("the key of the store can be read again")
+			return
+		}
+		p.log.Error("the key of the store can no longer be read, so this node cannot start again; keep it running, and put the key back", "error", err)
+	})
+}
+
 // rotateKey asks the source again, and rotates if it has a new key.
 func (p *process) rotateKey(ctx context.Context) error {
 	if p.folder.encrypted == nil {
 		return nil
 	}
-	storeKeys, err := p.cfg.EncryptionKey(ctx)
+	storeKeys, err := p.cfg.Encryption.Key(ctx)
 	if err == nil {
 		err = p.folder.encrypted.Rotate(storeKeys)
 	}
@@ -110,7 +159,7 @@ type NodeEncryption struct {
 	Error string
 }
 
-// startEncryption registers the calls, and converts old files in the background.
+// startEncryption registers the calls, and starts the goroutines of an encrypted store.
 func (c *cluster) startEncryption() {
 	p := c.proc
 	own := func(ctx context.Context, rotate bool) (NodeEncryption, error) {
@@ -144,6 +193,7 @@ func (c *cluster) startEncryption() {
 	})
 	if p.folder.encrypted != nil {
 		p.spawn(p.folder.convertFiles)
+		p.spawn(p.watchKey)
 	}
 }
 

@@ -67,7 +67,7 @@ func TestEncryption(t *testing.T) {
 
 	a, b := encryption.NewKey(), encryption.NewKey()
 	require.NoError(t, os.WriteFile(keyFile, fmt.Appendf(nil, "%x", a), 0o600))
-	cfg.EncryptionKey = encryption.FromFile(keyFile)
+	cfg.Encryption.Key = encryption.FromFile(keyFile)
 	_, err := Start(ctx, cfg)
 	require.ErrorAs(t, err, new(*storage.LockedError))
 	require.NoFileExists(t, filepath.Join(cfg.StoreDir, encryption.RingFile))
@@ -85,7 +85,7 @@ func TestEncryption(t *testing.T) {
 		return lines
 	}
 	before, wrong := listing(), cfg
-	for _, wrong.EncryptionKey = range []encryption.Source{nil, encryption.Fixed(b)} {
+	for _, wrong.Encryption.Key = range []encryption.Source{nil, encryption.Fixed(b)} {
 		_, err = Start(ctx, wrong)
 		require.ErrorContains(t, err, "the store is encrypted with the key "+a.ID())
 	}
@@ -110,4 +110,32 @@ func TestEncryption(t *testing.T) {
 		require.Equal(t, "[2]", connectTo(t, ctx, n).line("SELECT count(*) FROM t"))
 	}
 	require.Empty(t, places())
+}
+
+// TestRestoreNeedsKey restores the backup of an encrypted cluster.
+func TestRestoreNeedsKey(t *testing.T) {
+	t.Parallel()
+	ctx, backups, cfg := t.Context(), t.TempDir(), inMemory()
+	cfg.Encryption.Key = encryption.Fixed(encryption.NewKey())
+	connectTo(t, ctx, startNode(t, cfg)).must(ctx, fmt.Sprintf("BACKUP INTO '%s'", backups))
+	restore := func() error {
+		cfg.StoreDir = filepath.Join(t.TempDir(), "store")
+		_, err := Restore(ctx, cfg, snapshotIn(t, backups, 0), nil)
+		return err
+	}
+	require.NoError(t, restore())
+	cfg.Encryption.Key = nil
+	require.ErrorContains(t, restore(), "--allow-unencrypted")
+	require.NoDirExists(t, cfg.StoreDir)
+	cfg.Encryption.Optional = true
+	require.NoError(t, restore())
+}
+
+func TestGatewayNodeEncryptsTemporaryFiles(t *testing.T) {
+	t.Parallel()
+	cfg := inMemory()
+	cfg.Join, cfg.Gateway = []string{startNode(t, cfg).ListenAddr()}, true
+	space, err := startNode(t, cfg).gateway.tempSpace()
+	require.NoError(t, err)
+	require.NotNil(t, space.Encrypt)
 }

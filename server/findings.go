@@ -272,6 +272,7 @@ func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 			ID: s.Node, Addr: s.Addr, Release: s.Version, State: doctor.State(s.State.String()), Down: s.Down, Silent: s.Silent, Up: s.Up,
 			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Store],
 			Unfound:       c.net.roster.Unfound(s.Node),
+			Encrypted:     s.Encrypted,
 			DiskFailed:    c.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && c.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
@@ -351,6 +352,7 @@ func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 	if p.folder.dir != "" || cfg.FS != nil { // a node in memory does not promise its history
 		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom(d.cluster.isDroppedTable))
 	}
+	v.KeyMissing = p.folder.encrypted.KeyMissing()
 	if err := p.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()
 	}

@@ -243,7 +243,7 @@ func (g *gateway) tempSpace() (*run.TempSpace, error) {
 	}
 	g.tempBytes = limit
 	space := run.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill)
-	if f.encrypted != nil {
+	if f.encrypted != nil || g.proc.cfg.Gateway { // the keys are random, so a gateway node needs no store key
 		space.Encrypt = encryption.Scratch
 	}
 	return space, nil

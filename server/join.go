@@ -49,7 +49,10 @@ func (nw *network) resume(ctx context.Context) error {
 		return fmt.Errorf("--cluster-name=%s: --store=%s belongs to cluster %q; if it is a copy that should become a new cluster, add --fork",
 			cfg.ClusterName, nw.proc.folder.dir, id.ClusterName())
 	}
-	return nw.beginStart(ctx, otherName)
+	if err := nw.beginStart(ctx, otherName); err != nil {
+		return err
+	}
+	return nw.checkPlainRestart()
 }
 
 // beginStart lets the other nodes check this store, and records the start. The node must have its identity.
@@ -185,7 +188,9 @@ func (j *joiner) tryJoin(ctx context.Context) (a *admission, problems []string, 
 			continue
 		}
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
-		reply, err := j.dialer.Join(callCtx, addr, store.JoinRequest{Record: j.record(), Name: j.cfg.ClusterName, Supported: j.cfg.MaxVersion})
+		reply, err := j.dialer.Join(callCtx, addr, store.JoinRequest{
+			Record: j.record(), Name: j.cfg.ClusterName, Supported: j.cfg.MaxVersion, OnlyPlain: j.cfg.onlyPlain(),
+		})
 		cancel()
 		if ctx.Err() != nil {
 			return nil, nil, ctx.Err()
@@ -193,6 +198,9 @@ func (j *joiner) tryJoin(ctx context.Context) (a *admission, problems []string, 
 		if err != nil {
 			problems = append(problems, describeJoinError(addr, err))
 			continue
+		}
+		if reply.NeedsKey {
+			return nil, nil, needsKey("the cluster at " + addr + " is encrypted")
 		}
 		if err := j.storeAdmission(reply); err != nil {
 			return nil, nil, fmt.Errorf("--store=%s: %w", j.cfg.StoreDir, err)

@@ -39,7 +39,8 @@ func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
 		TableWaits: &g.tableWaits.times, Standby: g.standbyMetrics,
 		Memory: g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, Clock: func() timesync.Status { return g.cluster.time.Status()[g.cluster.identity.Store] },
 		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: c.disk.diskWait, Certificates: g.proc.certificateExpiries,
-		Paused: g.proc.scheduler.Paused,
+		Paused:     g.proc.scheduler.Paused,
+		KeyMissing: g.proc.folder.encrypted.KeyMissing, StandbyExposed: func() bool { return g.standby.Status().Exposed },
 		CPUWait: func() time.Duration {
 			_, waited := cpuTimes(&cfg.Process)
 			return waited

@@ -128,7 +128,7 @@ func (nw *network) record() liveness.Record {
 	locality, _ := liveness.ParseLocality(p.cfg.Locality) // Config.Validate has checked it
 	r := liveness.Record{
 		Node: nw.identity.Node, Store: nw.identity.Store, Locality: locality, State: liveness.Live, Gateway: p.cfg.Gateway,
-		Version: release, StartedMicros: nw.disk.clock.Physical(),
+		Encrypted: p.folder.encrypted != nil, Version: release, StartedMicros: nw.disk.clock.Physical(),
 	}
 	if p.sockets.listen != nil {
 		r.Addr = p.sockets.advertised()

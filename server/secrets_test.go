@@ -81,7 +81,7 @@ func TestSecretsAreSealed(t *testing.T) {
 		cfg := inMemory()
 		cfg.StoreDir, cfg.Join = filepath.Join(stores, name), join
 		if name == "restored" {
-			cfg.EncryptionKey = storeKey
+			cfg.Encryption.Key = storeKey
 		}
 		cfg.Buckets = func(_, query string) (objectstore.Store, error) {
 			if !strings.Contains(query, "hush-of-s3") {
@@ -149,7 +149,7 @@ func TestSecretsAreSealed(t *testing.T) {
 
 	cfg := inMemory()
 	cfg.StoreDir = filepath.Join(stores, "restored")
-	cfg.EncryptionKey = storeKey
+	cfg.Encryption.Key = storeKey
 	_, err = Restore(ctx, cfg, snapshotIn(t, backups, 0), nil)
 	require.NoError(t, err)
 	c = connectTo(t, ctx, start("restored"))

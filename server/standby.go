@@ -21,8 +21,7 @@ func (g *gateway) openStandby(ctx context.Context, wire *pgwire.Server) (*standb
 		Cluster: c.identity.Cluster, Clock: c.clock, Sender: c.dist, Peers: c.peers, Service: c.net.service, Dialer: c.net.stranger,
 		Format: c.disk.engine.Format, Live: c.seemsLive, CutOff: c.cutOff, Users: g.catalogUsers, CopyKeys: g.copySecretKeys,
 		Disconnect: wire.Disconnect, Restart: func() { p.end(ErrRestart) }, Log: p.log, Gateway: p.cfg.Gateway,
-		Encrypted: p.folder.encrypted != nil,
-		Audit:     func(action string, subject any) { auditAction(g.audit, action, subject) },
+		Audit: func(action string, subject any) { auditAction(g.audit, action, subject) },
 	})
 }
 
@@ -47,7 +46,7 @@ func (g *gateway) standbyFact() doctor.Standby {
 	s := g.standby.Status()
 	return doctor.Standby{
 		Follows: s.Role.Follows(), Fenced: s.Role == standby.Fenced, Copying: s.Role == standby.Copying || s.Other == standby.Copying,
-		Lag: s.Lag, LagMax: s.LagMax,
+		Lag: s.Lag, LagMax: s.LagMax, Exposed: s.Exposed,
 	}
 }
 

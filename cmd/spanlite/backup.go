@@ -230,7 +230,7 @@ afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
 			if err != nil {
 				return usageError{err}
 			}
-			cfg.EncryptionKey = source
+			cfg.Encryption.Key = source
 			return l.read(args[0], func(ctx context.Context, loc *backup.Location) error { return restore(ctx, cfg, loc, at, allowGap) })
 		},
 	}
@@ -238,6 +238,7 @@ afterwards ('spanlite start --store=FOLDER'), and other nodes join it.
 	cmd.Flags().StringVar(&asOf, "as-of", "", "the moment to restore, such as 2026-01-02T15:04:05Z; default: the latest")
 	addAllowGap(cmd, &allowGap)
 	key.addFlags(cmd.Flags())
+	cmd.Flags().BoolVar(&cfg.Encryption.Optional, "allow-unencrypted", false, "restore the backup of an encrypted cluster into a store without a key")
 	cmd.Flags().StringVar(&cfg.StoreDir, "store", "", "folder of the new node's data; made if it does not exist")
 	cmd.Flags().StringVar(&logLevel, "log-level", "warn", "debug, info, warn or error")
 	cmd.AddCommand(newRestoreObject("database"), newRestoreObject("table"))
@@ -277,6 +278,9 @@ func restore(ctx context.Context, cfg server.Config, loc *backup.Location, at hl
 		return err
 	}
 	fmt.Printf("%s holds %d rows as of %s; start it with: spanlite start --store=%s\n", cfg.StoreDir, rows, timeText(snapshot.Time), cfg.StoreDir)
+	if cfg.Encryption.Key != nil {
+		fmt.Println("the store is encrypted, so give the node the same key")
+	}
 	fmt.Fprint(os.Stderr, notRestored)
 	if omitted := snapshot.Omitted(); omitted != nil {
 		fmt.Fprintln(os.Stderr, "At its last backup, the old cluster had:")

@@ -243,7 +243,7 @@ Nothing is changed if the live nodes do not have a quorum of all ranges without 
 			}
 			if _, err := os.Stat(filepath.Join(store, encryption.RingFile)); err == nil && source == nil {
 				warn("the store is encrypted, and without its key the command cannot check which node it belongs to; " +
-					"start the node with a key again, or its new store is not encrypted")
+					"start the node with a key again, which may be a new one")
 			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				aside, err := c.Rebuild(ctx, node, store, source)

@@ -68,6 +68,7 @@ waits until the standby serves reads. If you interrupt it, the copy continues.`,
 	f := cmd.Flags()
 	f.DurationVar(&req.LagMax, "max-lag", 24*time.Hour, "how long the primary keeps its history for a standby that is behind")
 	f.BoolVar(&req.Discard, "discard", false, "let a former primary drop the writes that the new primary lacks")
+	f.BoolVar(&req.AllowUnencrypted, "allow-unencrypted", false, "follow an encrypted primary, although nodes of this cluster store plain text")
 	f.BoolVar(&req.Copy, "copy", false, "copy all rows again, if the history is gone")
 	return a.withTimeout(0, cmd)
 }

@@ -104,6 +104,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&cfg.PauseJobs, "pause-jobs", false, "pause interrupted jobs instead of continuing them, if one of them keeps ending the node")
 	o.log.addFlags(f)
 	o.key.addFlags(f)
+	f.BoolVar(&cfg.Encryption.Optional, "allow-unencrypted", false, "start without a key in an encrypted cluster, and store its rows as plain text")
 }
 
 // resolve adds the environment and the file to the parsed command line, checks all values, and completes o.cfg except for its
@@ -141,7 +142,7 @@ func (o *startOptions) resolve() error {
 		return errors.New("--log-file and --audit-log must be different files")
 	}
 	var err error
-	o.cfg.EncryptionKey, err = o.key.source()
+	o.cfg.Encryption.Key, err = o.key.source()
 	return errors.Join(err, o.log.validate(o.flags), o.cfg.Validate())
 }
 

@@ -85,6 +85,39 @@ groups:
           action: >-
             Renew it as "spanlite cert --help" describes. The node needs no restart.
 
+      - alert: SpanliteStoreKeyMissing
+        expr: spanlite_encryption_key_missing > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} can no longer read the key of its store."
+          description: >-
+            The node still works, but it cannot start again. Without the key, its store is lost when it stops.
+          action: >-
+            Do not stop the node. Its log has the error. Put the key back, or replace the node while it runs.
+
+      - alert: SpanliteNodeUnencrypted
+        expr: max by (job, node) (spanlite_node_encrypted) == 0 and on (job) max by (job) (spanlite_node_encrypted) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} stores rows as plain text, although other nodes encrypt them."
+          description: >-
+            A thief of its disk can read the data. This is expected only while you turn the encryption on or off.
+          action: >-
+            Restart the node with --encryption-key-file.
+
+      - alert: SpanliteStandbyUnencrypted
+        expr: max by (job) (spanlite_standby_unencrypted) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The primary cluster is encrypted, but its standby stores the rows as plain text."
+          description: >-
+            A thief of a disk of the standby can read the data.
+          action: >-
+            Restart each plain node of the standby with --encryption-key-file.
+
       - alert: SpanliteReleasesDiffer
         expr: count by (job) (count by (job, version) (spanlite_build_info)) > 1
         for: 2h

@@ -14,6 +14,8 @@ tests:
       - {series: 'spanlite_certificate_expiry_seconds{job="spanlite",instance="a",certificate="node"}', values: '9000000x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.4.0"}', values: '1x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.3.0"}', values: '1x10'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n1"}', values: '0x100 1x99'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n2"}', values: '0x105 1x94'}
       - {series: 'spanlite_store_ranges_unavailable{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_store_ranges_under_replicated{job="spanlite",instance="a"}', values: '0x100 7x5 0x94'}
       - {series: 'spanlite_store_ranges_misplaced{job="spanlite",instance="a"}', values: '0x200'}
@@ -95,6 +97,10 @@ tests:
       - {series: 'spanlite_replication_lag_seconds{job="spanlite",instance="a",kind="archive"}', values: '0+60x200'}
       - {series: 'spanlite_backup_overdue_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_jobs_failing{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_encryption_key_missing{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n1"}', values: '1x200'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n2"}', values: '0x200'}
+      - {series: 'spanlite_standby_unencrypted{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_standby_fenced{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_standby_lag_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_backup_schedules{job="spanlite",instance="a"}', values: '0x200'}
@@ -114,6 +120,9 @@ tests:
           - {labels: '{alertname="SpanliteNodeRestarts"}', value: 1}
           - {labels: '{alertname="SpanliteClockOffset"}', value: 1}
           - {labels: '{alertname="SpanliteCertificateExpires"}', value: 1}
+          - {labels: '{alertname="SpanliteStoreKeyMissing"}', value: 1}
+          - {labels: '{alertname="SpanliteNodeUnencrypted"}', value: 1}
+          - {labels: '{alertname="SpanliteStandbyUnencrypted"}', value: 1}
           - {labels: '{alertname="SpanliteReleasesDiffer"}', value: 1}
           - {labels: '{alertname="SpanliteRangesUnavailable"}', value: 1}
           - {labels: '{alertname="SpanliteRangesUnderReplicated"}', value: 1}

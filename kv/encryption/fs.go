@@ -17,6 +17,8 @@ type FS struct {
 	folders []string
 	// ring changes only while names is held exclusively.
 	ring atomic.Pointer[ring]
+	// keyMissing is the result of the last check of Watch.
+	keyMissing atomic.Bool
 
 	// The lock order is copying, names, file.use, mu. copying permits one conversion or rotation at a time. names is shared
 	// by all calls that open, close, rename or remove files.

@@ -90,10 +90,26 @@ type Record struct {
 	State                   State
 	// Gateway says that the node takes no replicas, and leaves the cluster with its process.
 	Gateway bool
+	// Encrypted says that the node encrypts its store.
+	Encrypted bool
 	// Version is the program's version.
 	Version string
 	// StartedMicros is the time at which the process started, as Unix time in µs.
 	StartedMicros int64
+}
+
+// CountEncrypted returns how many of the nodes with data encrypt their stores, and how many do not.
+func CountEncrypted(records []Record) (encrypted, plain int) {
+	for _, r := range records {
+		switch {
+		case r.Gateway || r.State == Decommissioned:
+		case r.Encrypted:
+			encrypted++
+		default:
+			plain++
+		}
+	}
+	return encrypted, plain
 }
 
 // This is the encoding of a Record. Integers are little-endian, and strings are a u32 length and the bytes.
@@ -105,8 +121,11 @@ type Record struct {
 //	+---------+---------------------+----------------+
 const recordVersion = 1
 
-// gatewayBit is added to the state of a gateway node.
-const gatewayBit = 4
+// These bits are added to the state, for the fields Gateway and Encrypted.
+const (
+	gatewayBit   = 4
+	encryptedBit = 8
+)
 
 // Encode appends the record's encoding to dst.
 func (r *Record) Encode(dst []byte) []byte {
@@ -115,6 +134,9 @@ func (r *Record) Encode(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(r.Store))
 	if dst = append(dst, uint8(r.State)); r.Gateway {
 		dst[len(dst)-1] |= gatewayBit
+	}
+	if r.Encrypted {
+		dst[len(dst)-1] |= encryptedBit
 	}
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(r.StartedMicros))
 	for _, s := range []string{r.Addr, r.SQLAddr, r.HTTPAddr, r.Version} {
@@ -133,8 +155,9 @@ func (r *Record) Decode(src []byte) error {
 	text := func() string { return string(d.Bytes()) }
 	d.Version(recordVersion, "node record")
 	*r = Record{Node: keys.NodeID(d.U32()), Store: keys.StoreID(d.U32())}
-	state := d.Enum(uint8(Decommissioned)|gatewayBit, "state of a node")
-	r.State, r.Gateway, r.StartedMicros = State(state&^gatewayBit), state&gatewayBit != 0, d.I64()
+	state := d.Enum(uint8(Decommissioned)|gatewayBit|encryptedBit, "state of a node")
+	r.Gateway, r.Encrypted = state&gatewayBit != 0, state&encryptedBit != 0
+	r.State, r.StartedMicros = State(state&^(gatewayBit|encryptedBit)), d.I64()
 	r.Addr, r.SQLAddr, r.HTTPAddr, r.Version = text(), text(), text(), text()
 	for range d.Count(8) {
 		r.Locality = append(r.Locality, Tier{text(), text()})

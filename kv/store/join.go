@@ -18,6 +18,8 @@ type JoinRequest struct {
 	Name string `json:"name,omitempty"`
 	// Supported is the highest version that the node supports.
 	Supported clusterversion.Version `json:"supported"`
+	// OnlyPlain says that the node must not join a cluster with an encrypted node, because it would store the rows as plain text.
+	OnlyPlain bool `json:"only_plain,omitempty"`
 }
 
 // JoinReply has what a new node stores in its engine, and the records of all nodes.
@@ -26,6 +28,8 @@ type JoinReply struct {
 	Format   clusterversion.Version `json:"format"`
 	Active   clusterversion.Version `json:"active"` // the cluster version
 	Nodes    []liveness.Record      `json:"nodes"`
+	// NeedsKey refuses a request with OnlyPlain. The other fields are then empty. It is no error, because a node retries after errors.
+	NeedsKey bool `json:"needs_key,omitempty"`
 }
 
 // Admit adds a new node to the cluster. It allocates ids and writes the node's record. If the answer is lost, the ids are never
@@ -40,6 +44,9 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 	}
 	if name := s.id.ClusterName(); req.Name != "" && req.Name != name {
 		return nil, fmt.Errorf("the cluster is %q, not %q", name, req.Name)
+	}
+	if encrypted, _ := liveness.CountEncrypted(s.cfg.Registry.Records()); req.OnlyPlain && encrypted > 0 {
+		return &JoinReply{NeedsKey: true}, nil
 	}
 	node, st, err := s.cfg.Registry.AllocateNode(ctx, c.Sender)
 	if err != nil {

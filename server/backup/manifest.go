@@ -24,6 +24,8 @@ type Manifest struct {
 	// Cluster is the id of the cluster, and Release the release of the node that has completed the layer.
 	Cluster string `json:"cluster"`
 	Release string `json:"release"`
+	// Encrypted says that the cluster had an encrypted node. It is unrelated to the key of the location.
+	Encrypted bool `json:"encrypted,omitempty"`
 	// Spans are the keys that the layer has copied so far.
 	Spans []keys.Span `json:"spans,omitempty"`
 	Files []File      `json:"files"`

@@ -44,6 +44,9 @@ type Snapshot struct {
 	runsMax int
 }
 
+// Encrypted returns Manifest.Encrypted of the last layer that the moment needs.
+func (s *Snapshot) Encrypted() bool { return s.layers[len(s.layers)-1].Encrypted }
+
 // Omitted returns Manifest.Omitted of the last backup before the moment.
 func (s *Snapshot) Omitted() (list []string) {
 	for _, m := range s.layers {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/peer"
@@ -75,7 +76,8 @@ func (b *Service) WriteLayer(
 			return nil, err
 		}
 	}
-	m.Final = len(stuck) > 0
+	encrypted, _ := liveness.CountEncrypted(b.Peers.Registry.Records())
+	m.Final, m.Encrypted = len(stuck) > 0, encrypted > 0
 	w := &layerWriter{b: b, loc: loc, request: exportRequest{Place: place, Layer: layer, Stuck: stuck}, local: make(chan struct{}, exportsPerNode)}
 	if err := w.writeRest(ctx, m, report); err != nil {
 		return nil, err

@@ -66,7 +66,7 @@ type Finding struct {
 var checks = []func(*exam){
 	checkStrangers, checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
 	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement, checkCrossing,
-	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
+	checkCertificates, checkEncryption, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
 	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule, checkStandby,
 }

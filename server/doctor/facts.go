@@ -63,6 +63,8 @@ type Node struct {
 	Up time.Duration
 	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock drifts.
 	Impaired bool
+	// Encrypted is true if the node had a store key at its last start.
+	Encrypted bool
 	// DiskFailed is true if the node has ended because its disk returned an error.
 	DiskFailed bool
 	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
@@ -112,6 +114,8 @@ type Vitals struct {
 	// HistoryFrom is the time up to which garbage collection has passed in some replica of the node, or zero.
 	HistoryFrom time.Time `json:"history_from,omitzero"`
 
+	// KeyMissing is true if the node can no longer read the key of its store.
+	KeyMissing bool `json:"key_missing,omitempty"`
 	// AuditError says why the audit log cannot be written, or is empty.
 	AuditError string `json:"audit_error,omitempty"`
 
@@ -139,6 +143,8 @@ type Standby struct {
 	Follows, Fenced, Copying bool
 	// The primary keeps its history while Lag is below LagMax.
 	Lag, LagMax time.Duration
+	// Exposed is true if the primary is encrypted, and a node of the standby is not.
+	Exposed bool
 }
 
 // Work describes what the cluster does for its users.

@@ -53,6 +53,8 @@ type Local struct {
 	Paused func() time.Duration
 	// Standby returns the lag of the standby cluster, and whether this cluster is fenced.
 	Standby func() (lag time.Duration, fenced bool)
+	// KeyMissing reports whether the store key can no longer be read. StandbyExposed returns standby.Status.Exposed.
+	KeyMissing, StandbyExposed func() bool
 	// Certificates returns when the certificates expire, by their kinds.
 	Certificates func() map[string]time.Time
 }
@@ -89,6 +91,8 @@ func (l Local) reportNode(r *report) {
 	lag, fenced := l.Standby()
 	r.gauge("standby_lag_seconds", "Age of the last moment that the standby cluster has, in seconds. Both clusters report it. 0 without a standby.", lag.Seconds())
 	r.gauge("standby_fenced", "1 if this cluster refuses writes because its standby takes over, otherwise 0.", oneIf(fenced))
+	r.gauge("standby_unencrypted", "1 if the primary cluster is encrypted and a node of its standby is not, otherwise 0.", oneIf(l.StandbyExposed()))
+	r.gauge("encryption_key_missing", "1 if the node can no longer read the key of its store, otherwise 0.", oneIf(l.KeyMissing()))
 	for kind, expiry := range l.Certificates() {
 		r.gauge("certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires, in seconds.",
 			float64(expiry.Unix()), "certificate", kind)
@@ -117,6 +121,7 @@ func (l Local) reportPeers(r *report) {
 	for _, s := range l.Nodes.DataNodes() {
 		if node := s.Node.String(); s.State != liveness.Decommissioned {
 			r.gauge("node_live", "1 if this node receives heartbeats from the other node, otherwise 0.", oneIf(s.Alive), "node", node)
+			r.gauge("node_encrypted", "1 if the named node encrypts its store, otherwise 0.", oneIf(s.Encrypted), "node", node)
 		}
 	}
 	clock := l.Clock()

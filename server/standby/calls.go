@@ -68,13 +68,14 @@ type Status struct {
 	Other Role `json:"other,omitempty"`
 	// Lag is the age of Moment. It is zero without a partner, and on a fenced cluster.
 	Lag time.Duration `json:"lag"`
-	// Exposed says that the node stores the rows of an encrypted primary as plain text.
+	// Exposed says that a node of the standby stores the rows of an encrypted primary as plain text.
 	Exposed bool `json:"exposed,omitempty"`
 }
 
 // Status reads only the memory of the node.
 func (n *Node) Status() Status {
-	s, site := Status{State: *n.state.Load(), Exposed: n.exposed.Load()}, n.catalog.Site()
+	s, site := Status{State: *n.state.Load()}, n.catalog.Site()
+	s.Exposed = n.exposed(&s.State)
 	switch {
 	case s.Copies != n.copies:
 		s.Role = Copying
@@ -106,6 +107,8 @@ type FollowRequest struct {
 	// Discard lets a former primary drop the writes that the new one lacks. Copy makes a partner copy all rows again.
 	Discard bool `json:"discard"`
 	Copy    bool `json:"copy"`
+	// AllowUnencrypted lets a cluster with plain stores become the standby of an encrypted one.
+	AllowUnencrypted bool `json:"allow_unencrypted"`
 }
 
 func (n *Node) follow(ctx context.Context, req FollowRequest) error {
@@ -125,11 +128,15 @@ func (n *Node) follow(ctx context.Context, req FollowRequest) error {
 	if err != nil {
 		return err
 	}
-	withData, addr, err := n.link.find(ctx, c.Nodes)
+	_, addr, err := n.link.find(ctx, c.Nodes)
 	if err != nil {
 		return fmt.Errorf("the primary must be reachable at its advertised addresses: %w", err)
 	}
-	n.checkEncryption(withData)
+	// A partner has the rows already. It must be able to follow after a switch, and while the two clusters get their keys.
+	if was.Partner == "" && c.Encrypted && own.Plain && !req.AllowUnencrypted {
+		return errors.New("the primary is encrypted, but this cluster would store its rows as plain text: " +
+			"restart each node with --encryption-key-file, or accept plain text with 'standby follow --allow-unencrypted'")
+	}
 	own.Moment, own.LagMax = moment, req.LagMax
 	if moment, err = peer.Call[hlc.Timestamp](ctx, n.link.send, addr, callAttach, own); err != nil {
 		return err
@@ -145,6 +152,7 @@ func (n *Node) follow(ctx context.Context, req FollowRequest) error {
 			s.Owner, s.Epoch = 0, s.Epoch+1
 		}
 		s.Partner, s.Addrs, s.LagMax, s.Term = c.Cluster.String(), c.Nodes, req.LagMax, c.Term
+		s.PrimaryEncrypted = c.Encrypted
 		return nil
 	})
 	if err != nil {

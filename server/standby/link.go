@@ -29,12 +29,14 @@ type Card struct {
 	Format  clusterversion.Version `json:"format"`
 	// CutOff says that the node lacks a quorum, so the State may be old.
 	CutOff bool `json:"cut_off,omitempty"`
-	// Encrypted says that the node encrypts its store.
+	// Encrypted says that some node of the cluster encrypts its store, and Plain that some node does not.
 	Encrypted bool `json:"encrypted,omitempty"`
+	Plain     bool `json:"plain,omitempty"`
 }
 
 func (n *Node) card() *Card {
-	c := &Card{State: *n.state.Load(), Cluster: n.cfg.Cluster, Format: n.cfg.Format(), CutOff: n.cfg.CutOff(), Encrypted: n.cfg.Encrypted}
+	c := &Card{State: *n.state.Load(), Cluster: n.cfg.Cluster, Format: n.cfg.Format(), CutOff: n.cfg.CutOff()}
+	c.Encrypted, c.Plain = n.encryption()
 	for _, s := range n.cfg.Peers.Registry.DataNodes() {
 		if s.State != liveness.Decommissioned {
 			c.Nodes = append(c.Nodes, s.Addr)

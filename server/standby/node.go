@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/server/backupjob"
@@ -46,8 +47,6 @@ type Config struct {
 	Clock   *hlc.Clock
 	// Gateway keeps the node from becoming the owner.
 	Gateway bool
-	// Encrypted says that the node encrypts its store.
-	Encrypted bool
 	// Sender reaches the ranges without the gate.
 	Sender kv.Sender
 	Peers  *peer.Set
@@ -89,8 +88,6 @@ type Node struct {
 	// asked is the start of the last finished attempt to ask the partner, in µs. heard is the last answer.
 	asked atomic.Int64
 	heard atomic.Pointer[Card]
-	// exposed says that this node stores the rows of an encrypted primary as plain text.
-	exposed atomic.Bool
 	// adopting is the lock of adopt.
 	adopting chan struct{}
 
@@ -285,11 +282,20 @@ func (n *Node) hear(s *State, c *Card) {
 // ExposedWarning explains Status.Exposed.
 const ExposedWarning = "the primary is encrypted, but this standby stores its rows as plain text: restart each node with --encryption-key-file"
 
-// checkEncryption warns once if a node of the primary is encrypted, and this one is not.
-func (n *Node) checkEncryption(primary *Card) {
-	if primary.Encrypted && !n.cfg.Encrypted && !n.cfg.Gateway && !n.exposed.Swap(true) {
-		n.cfg.Log.Warn(ExposedWarning)
+// encryption returns Card.Encrypted and Card.Plain.
+func (n *Node) encryption() (encrypted, plain bool) {
+	with, without := liveness.CountEncrypted(n.cfg.Peers.Registry.Records())
+	return with > 0, without > 0
+}
+
+// exposed returns Status.Exposed.
+func (n *Node) exposed(s *State) bool {
+	encrypted, plain := n.encryption()
+	if s.Role.Follows() {
+		return s.PrimaryEncrypted && plain
 	}
+	c := n.heard.Load()
+	return encrypted && c != nil && n.isPartner(s, c) && c.Role.Follows() && c.Plain
 }
 
 // isPartner reports whether two clusters name each other. Either may have been recovered from a lost quorum since.

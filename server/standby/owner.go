@@ -143,7 +143,6 @@ func (o *owner) connect(ctx context.Context) (r remote, upTo hlc.Timestamp, err 
 	if r.card, r.addr, err = r.link.find(ctx, o.s.Addrs); err != nil {
 		return r, 0, err
 	}
-	o.n.checkEncryption(r.card)
 	upTo, err = peer.Call[hlc.Timestamp](ctx, r.send, r.addr, callAdvance, o.n.card())
 	return r, upTo, cmp.Or(err, o.n.checkFormat(r.card))
 }
@@ -245,6 +244,7 @@ func (o *owner) advance(ctx context.Context, r remote, upTo hlc.Timestamp, last 
 	}
 	err = o.save(ctx, func(s *State) {
 		s.Moment, s.Work, s.Deadline, s.Addrs, s.Term = upTo, Work{At: at}, 0, r.card.Nodes, max(s.Term, r.card.Term)
+		s.PrimaryEncrypted = r.card.Encrypted
 		if last {
 			s.beginPromotion(at, true)
 		}

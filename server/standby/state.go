@@ -58,6 +58,8 @@ type State struct {
 	// Moment is the timestamp of the primary that the standby has, or is copying. The primary keeps its history from there, for LagMax.
 	Moment hlc.Timestamp `json:"moment,omitempty"`
 	LagMax time.Duration `json:"lag_max,omitempty"`
+	// PrimaryEncrypted is the last Card.Encrypted that a standby has got from its primary.
+	PrimaryEncrypted bool `json:"primary_encrypted,omitempty"`
 	// Switch identifies the last planned switch. The standby will not complete those up to GivenUp. Refusal has the reason.
 	Switch  hlc.Timestamp `json:"switch,omitempty"`
 	GivenUp hlc.Timestamp `json:"given_up,omitempty"`

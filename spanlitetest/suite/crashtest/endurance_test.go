@@ -193,7 +193,7 @@ func checkRestore(c *cluster, location string) {
 	awaitRestorable(c, now)
 	c.operate("backup", "schedule", "drop", "all")
 	p := (&cluster{t: c.t, bin: c.bin, dir: c.t.TempDir()}).add()
-	runProgram(c, "restore", location, "--store="+p.store, "--as-of="+moment)
+	runProgram(c, "restore", location, "--store="+p.store, "--as-of="+moment, "--allow-unencrypted")
 	p.start()
 	defer p.kill()
 	p.awaitSQL(patience)

@@ -13,7 +13,9 @@ func TestStandbyAdvice(t *testing.T) {
 	primary := a.nodes[0]
 	_, err := b.admin(b.nodes[0], "standby", "follow", primary.sql)
 	require.ErrorContains(t, err, "not its --sql-addr")
-	require.Contains(t, b.operate("standby", "follow", primary.listen), "stores its rows as plain text")
+	_, err = b.admin(b.nodes[0], "standby", "follow", primary.listen)
+	require.ErrorContains(t, err, "--allow-unencrypted")
+	require.Contains(t, b.operate("standby", "follow", primary.listen, "--allow-unencrypted"), "stores its rows as plain text")
 	_, err = a.admin(primary, "node", "rebuild", "n1", "--store="+primary.store)
 	require.ErrorContains(t, err, "warning: the store is encrypted")
 	require.Contains(t, b.operate("standby", "promote"), "slots have not moved")

@@ -95,7 +95,7 @@ func (n *nemesis) copyStores(ctx context.Context, hold time.Duration) {
 			pause(ctx, delay)
 			ctx, cancel := context.WithTimeout(ctx, hold)
 			defer cancel()
-			node, err := p.Start(ctx, func(cfg *server.Config) { cfg.Join, cfg.EncryptionKey = join, n.r.storeKeys(nodes[i]) })
+			node, err := p.Start(ctx, func(cfg *server.Config) { cfg.Join, cfg.Encryption.Key = join, n.r.storeKeys(nodes[i]) })
 			if _, refused := errors.AsType[*roster.CopyError](err); refused {
 				n.r.events.count("copy refused")
 			}

@@ -49,7 +49,8 @@ func (r *run) configure(node int, cfg *server.Config) {
 	// With small segments, the log is truncated often. Each sync is also cheaper, because it copies the whole file in memory.
 	cfg.LogSegmentBytes = 128 << 10
 	r.starts[node-1].Add(1)
-	cfg.EncryptionKey = r.storeKeys(node)
+	cfg.Encryption.Key = r.storeKeys(node)
+	cfg.Encryption.Optional = cfg.Encryption.Key == nil // a new node has no key yet, while others may have one
 	if r.cfg.Regions > 0 {
 		cfg.Locality = region((node - 1) % r.cfg.Regions)
 	}

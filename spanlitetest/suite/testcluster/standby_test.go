@@ -70,7 +70,7 @@ func newStandbySite(t *testing.T, seed uint64, nodes int, port string) *standbyS
 				cfg.RangeMaxBytes = 1 << 20
 			}
 			if cfg.Gateway = node > nodes; !cfg.Gateway && seed%5 < 2 {
-				cfg.EncryptionKey = encryption.Fixed(encryption.Key{byte(node), byte(seed)})
+				cfg.Encryption.Key = encryption.Fixed(encryption.Key{byte(node), byte(seed)})
 			}
 			for i, addr := range cfg.Join {
 				cfg.Join[i] = strings.Replace(addr, server.DefaultListenPort, port, 1)
@@ -137,6 +137,7 @@ func (s *standbySite) maybeEndGateway(rng *rand.Rand) (resume func()) {
 
 func (s *standbySite) follow(req standby.FollowRequest) error {
 	req.Addrs, req.LagMax = []string{s.other.Load().addr(1)}, time.Hour
+	req.AllowUnencrypted = true // some seeds encrypt only one of the clusters
 	_, err := s.admin(1).Follow(s.ctx(), req, func(text string) { s.t.Log(text) })
 	if err == nil {
 		s.catchUp()
