@@ -48,7 +48,7 @@ func (g *gateway) readSchedules(ctx context.Context, w *doctor.Work) error {
 		fact := doctor.Schedule{
 			Job: s.Job, Paused: s.Status == job.Paused.String(), Failing: s.Error != "", Archive: s.Archive, Foreign: s.Foreign,
 			Last: timeOrZero(s.LastBackup), Next: timeOrZero(s.NextBackup), RestorableTo: timeOrZero(s.RestorableTo),
-			Began: timeOrZero(s.Began), Damage: damageFact(s.Checks.Damage),
+			Began: timeOrZero(s.Began), Damage: damageFact(s.Checks.Damage), Protected: timeOrZero(s.Protected),
 		}
 		if r := s.Checks.Rehearsal; r.Error != "" {
 			fact.FailedRehearsal = r.Ended.Time()

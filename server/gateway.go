@@ -100,7 +100,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
 		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
-		Omitted: g.omittedFromBackups,
+		Omitted: g.omittedFromBackups, DiskFull: c.diskFull,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
 	if p.cfg.Gateway { // agents would run its clients' statements on nodes with data

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -37,7 +38,7 @@ type Reclaimed struct {
 }
 
 // Reclaim removes the old versions of rows that are older than keep, without waiting for the GC TTL. It spares the versions that open
-// transactions, backups, change feeds, slots and branches need.
+// transactions, backups, change feeds, slots and branches need. Schedules back up at once, so that they need none.
 func (c *AdminClient) Reclaim(ctx context.Context, keep time.Duration) (Reclaimed, error) {
 	return adminCall[Reclaimed](ctx, c, callRangeReclaim, keep)
 }
@@ -63,14 +64,15 @@ func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 	if s := g.oldestSnapshot(ctx); s != nil && s.ReadsFrom().Before(upTo.Time()) {
 		upTo, r.HeldBy = hlc.FromMicros(s.ReadsFrom().UnixMicro()).Prev(), fmt.Sprintf("the transaction of the session with the PID %d", s.PID)
 	}
+	if err := g.backups.CatchUp(ctx, upTo); err != nil {
+		return r, err
+	}
 	protected, err := liveness.Protected(ctx, c.dist, c.clock.Date())
 	if err != nil {
 		return r, err
 	}
 	if protected.Required != 0 && protected.Required <= upTo {
-		upTo = protected.Required.Prev()
-		// A protection does not name its owner, which may be the transaction above.
-		r.HeldBy = "a schedule of backups (until its next backup), a change feed, a replication slot, or " + cmp.Or(r.HeldBy, "a long transaction")
+		upTo, r.HeldBy = protected.Required.Prev(), g.describeHolder(ctx, protected.Holder, r.HeldBy)
 	}
 	r.UpTo = upTo.Time()
 	ranges, err := rangeDescriptors(ctx, c.store)
@@ -90,6 +92,37 @@ func (g *gateway) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 		return r, fmt.Errorf("%d of %d ranges have failed, so repeat the command; the first is %w", len(errs), len(ranges), errs[0])
 	}
 	return r, nil
+}
+
+// describeHolder returns Reclaimed.HeldBy for the name of a protection. transaction describes the oldest transaction, or is empty.
+func (g *gateway) describeHolder(ctx context.Context, name, transaction string) string {
+	kind, rest, _ := strings.Cut(name, "/")
+	switch kind {
+	case "snapshots":
+		return cmp.Or(transaction, "a long transaction on "+rest)
+	case "slot":
+		slot, _, _ := strings.Cut(rest, "/")
+		return "the replication slot " + slot
+	case "standby":
+		return "the standby cluster"
+	case "job":
+		schedules, _ := g.backups.Schedules(ctx) // without them, the number of the job must do
+		for _, s := range schedules {
+			if fmt.Sprint(s.Job) == rest {
+				return fmt.Sprintf("the backup schedule %q (job %d, %s), which has not copied them yet; "+
+					"'spanlite backup schedule list' shows its errors; repeat the command after its backup", s.Name, s.Job, s.Status)
+			}
+		}
+		return "job " + rest + ", which spanlite_jobs describes"
+	}
+	return name
+}
+
+// diskFull implements backupjob.Service.DiskFull.
+func (c *cluster) diskFull() bool {
+	return slices.ContainsFunc(c.registry.DataNodes(), func(s liveness.Status) bool {
+		return s.Alive && s.Load.AvailableBytes < store.SpaceReserve(s.Load.CapacityBytes)
+	})
 }
 
 // awaitDeletions waits for the jobs that delete the rows of dropped objects. These rows become old versions only by this deletion.

@@ -152,13 +152,15 @@ func newRangeReclaim(a *admin) *cobra.Command {
 
 This gives up history for good. In each range that has at least 1 MB to free,
 AS OF SYSTEM TIME and UNDROP then reach back only as far as --keep, for all its
-tables. Versions that open transactions, backups, change feeds, slots or branches
-still need are kept.`,
-		Example: "  spanlite range reclaim --keep=0s",
-		Args:    cobra.NoArgs,
+tables. Schedules of backups first copy what they lack, so their backups stay
+complete. Versions that open transactions, unfinished backups, change feeds, slots,
+a standby or branches still need are kept.`,
+		Example: "  spanlite range reclaim --keep=10m  # destroys the history before the last ten minutes\n" +
+			"  spanlite range reclaim --keep=0s   # destroys the history up to now",
+		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if !cmd.Flags().Changed("keep") || keep < 0 {
-				return usageError{errors.New("say how much history to keep, such as --keep=10m, or --keep=0s for none")}
+				return usageError{errors.New("say how much history to keep, such as --keep=10m; --keep=0s destroys all of it, so AS OF SYSTEM TIME and UNDROP fail for earlier times")}
 			}
 			return a.run(func(ctx context.Context, c *server.AdminClient) error {
 				r, err := c.Reclaim(ctx, keep)

@@ -224,7 +224,8 @@ groups:
           description: >-
             Writes fail when the disk reaches its reserve.
           action: >-
-            Enlarge the disk or add a node now, or drop tables that you do not need.
+            Enlarge the disk or add a node now, or drop tables that you do not need. "spanlite doctor" says how to free their
+            space, and what keeps old versions.
 
       - alert: SpanliteWaitsForProcessor
         expr: >-

@@ -27,6 +27,8 @@ type protection struct {
 type Protections struct {
 	// Required must be respected in any case.
 	Required hlc.Timestamp
+	// Holder is the name of the protection at Required.
+	Holder string
 	// Weak protects versions that are useful but not required. For example, a full backup can replace an incremental one. Full disks
 	// and 'spanlite range reclaim' ignore it.
 	Weak hlc.Timestamp
@@ -84,7 +86,9 @@ func Protected(ctx context.Context, s kv.Sender, now time.Time) (oldest Protecti
 		case p.Until.Before(now):
 			over = append(over, name)
 		case *least == 0 || p.From < *least:
-			*least = p.From
+			if *least = p.From; !p.Weak {
+				oldest.Holder = name
+			}
 		}
 		return nil
 	})

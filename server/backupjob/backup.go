@@ -63,6 +63,8 @@ type Service struct {
 	Rehearse func(context.Context, *backup.Snapshot) (rows int64, err error)
 	// Omitted returns backup.Manifest.Omitted. It may be nil.
 	Omitted func(context.Context) ([]string, error)
+	// DiskFull reports whether the disk of some node has reached its reserve.
+	DiskFull func() bool
 	// Buckets opens locations in S3. It may be nil.
 	Buckets objectstore.Buckets
 	Log     *slog.Logger

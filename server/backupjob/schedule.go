@@ -52,6 +52,8 @@ type ScheduleProgress struct {
 	Backup hlc.Timestamp `json:"backup"`
 	// Archived is the timestamp from which archiving continues.
 	Archived hlc.Timestamp `json:"archived"`
+	// Wanted is a timestamp up to which the schedule must copy all versions without waiting for its next turn (early.go).
+	Wanted hlc.Timestamp `json:"wanted,omitempty"`
 	// Failure is the last error of a backup, until one succeeds. The job's error cannot keep it, because archiving clears that.
 	Failure string `json:"failure,omitempty"`
 	Checks  Checks `json:"checks,omitzero"`
@@ -224,6 +226,8 @@ type ScheduleInfo struct {
 	// Began is the result of ScheduleProgress.Began.
 	Began  hlc.Timestamp `json:"began"`
 	Checks Checks        `json:"checks"`
+	// Protected is the timestamp since which the schedule keeps old versions, or 0.
+	Protected hlc.Timestamp `json:"-"`
 
 	locationID string
 }
@@ -245,7 +249,7 @@ func (b *Service) Schedules(ctx context.Context) (list []ScheduleInfo, err error
 		info := ScheduleInfo{
 			BackupSchedule: s.BackupSchedule, Job: j.ID, Status: j.Status.String(), Encrypted: len(s.Key) > 0,
 			LastBackup: p.Backup, RestorableTo: j.HighWater, Error: cmp.Or(j.Error, p.Failure), locationID: s.LocationID,
-			Began: p.Began(), Checks: p.Checks, Foreign: b.Jobs.Foreign(j),
+			Began: p.Began(), Checks: p.Checks, Foreign: b.Jobs.Foreign(j), Protected: j.Protected,
 		}
 		info.BackupTarget, info.Creator = utility.BackupTarget{URL: objectstore.Redact(s.URL)}, j.Creator
 		if next, _, err := s.Due(p); err == nil && p.Backup != 0 {
@@ -354,7 +358,11 @@ func (s *scheduleRun) awaitNext(ctx context.Context, p ScheduleProgress) (pendin
 	if err != nil {
 		return nil, err
 	}
-	if err := s.sleepUntil(ctx, next); err != nil {
+	early, err := s.awaitDue(ctx, p, next)
+	if err != nil {
+		return nil, err
+	}
+	if _, p, err = s.saved(ctx); err != nil { // the archive has advanced meanwhile
 		return nil, err
 	}
 	upTo, err := s.b.LaterThanAll(ctx)
@@ -366,10 +374,15 @@ func (s *scheduleRun) awaitNext(ctx context.Context, p ScheduleProgress) (pendin
 		if err != nil {
 			return nil, err
 		}
-		if _, ok := layers.IntervalOf(p.Backup); !ok {
+		restorable, ok := layers.IntervalOf(p.Backup)
+		if !ok {
 			return nil, errBackupsLost
 		}
-		pending = append(pending, backup.Layer{Kind: backup.Incremental, After: p.Backup, UpTo: upTo})
+		layer := backup.Layer{Kind: backup.Incremental, After: p.Backup, UpTo: upTo}
+		if early {
+			layer.After = max(p.Backup, min(p.Archived, restorable.To))
+		}
+		pending = append(pending, layer)
 	}
 	if !upTo.Time().Before(nextFull) {
 		pending = append(pending, backup.Layer{Kind: backup.Full, UpTo: upTo})
@@ -390,10 +403,14 @@ func (s *scheduleRun) sleepUntil(ctx context.Context, t time.Time) error {
 	return ctx.Err()
 }
 
-// archive writes the changes after a timestamp every few seconds, until there is an error.
-func (s *scheduleRun) archive(ctx context.Context, after hlc.Timestamp) error {
+// archive writes the changes after a timestamp every few seconds, until there is an error. wanted is ScheduleProgress.Wanted.
+func (s *scheduleRun) archive(ctx context.Context, after, wanted hlc.Timestamp) error {
 	for {
-		if err := s.sleepUntil(ctx, after.Add(s.Archive+archiveLag).Time()); err != nil {
+		due := after.Add(s.Archive)
+		if wanted > after {
+			due = min(due, wanted)
+		}
+		if err := s.sleepUntil(ctx, due.Add(archiveLag).Time()); err != nil {
 			return err
 		}
 		layer := backup.Layer{Kind: backup.Archive, After: after, UpTo: hlc.FromMicros(s.b.Clock.Now().Add(-archiveLag).Micros())}
@@ -438,7 +455,7 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 			spawn(func() error { return s.rehearse(groupCtx) })
 		}
 		if s.Archive > 0 {
-			spawn(func() error { return s.archive(groupCtx, progress.Archived) })
+			spawn(func() error { return s.archive(groupCtx, progress.Archived, progress.Wanted) })
 		}
 		if err = group.Wait(); guard.Panicked(err) {
 			return err // the Runner pauses the job after a bug, and retries it after a lack of memory

@@ -167,12 +167,11 @@ func (e *exam) inspectDisk(f *Finding, n Node) {
 		hint("Run this %s. 'iostat -x 1' shows whether the disk is only busy. If it is failing, %s.", n.place(), replace)
 }
 
-// A disk is nearly full if less than a tenth of it, or less than twice the reserve, is free.
 func checkSpace(e *exam) {
 	for _, n := range e.Nodes {
 		var f *Finding
 		switch free := n.AvailableBytes; {
-		case n.Down || n.CapacityBytes == 0 || free >= max(n.CapacityBytes/10, 2*n.ReserveBytes):
+		case !n.nearlyFull():
 			continue
 		case free < n.ReserveBytes:
 			f = e.report(Critical, "disk-full", n.ID, "The disk of %s is full (%s free), so ranges that need this node refuse new rows.", n.ID, size(free))
@@ -180,6 +179,6 @@ func checkSpace(e *exam) {
 			f = e.report(Warning, "disk-full", n.ID, "The disk of %s is nearly full: %s of %s are free.", n.ID, size(free), size(n.CapacityBytes))
 		}
 		f.statement("SELECT database, name, pg_size_pretty(bytes) FROM spanlite_tables ORDER BY bytes DESC LIMIT 10").
-			hint("Enlarge the disk %s, add a node, or delete data and run \"spanlite range reclaim --keep=0s\". The command lists the largest tables.", n.place())
+			hint("The command lists the largest tables. Enlarge the disk %s, add a node, or delete data. %s", n.place(), reclaimAdvice)
 	}
 }

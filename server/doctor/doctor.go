@@ -67,7 +67,7 @@ var checks = []func(*exam){
 	checkStrangers, checkQuorum, checkDownNodes, checkDisks, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
 	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkCPU, checkPlacement, checkCrossing,
 	checkCertificates, checkEncryption, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
-	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
+	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkHeldSpace, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule, checkStandby,
 }
 

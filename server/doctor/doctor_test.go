@@ -113,6 +113,16 @@ func TestExamine(t *testing.T) {
 			"warning disk-full 2: The disk of n2 is nearly full: 9.0 GB of 100.0 GB are free."},
 		{"full disk", 3, func(f *Facts) { f.n(2).AvailableBytes = 200 << 20 },
 			"critical disk-full 2: The disk of n2 is full (200 MB free), so ranges that need this node refuse new rows."},
+		{"holders of a full disk", 1, func(f *Facts) {
+			f.n(1).AvailableBytes, f.Work.Schedules[0].Protected = 200<<20, ago(40*time.Minute)
+			f.Work.Slots = []Slot{{Name: "prompt", Protected: ago(time.Second)}, {Name: "idle", Protected: ago(time.Hour)}}
+			f.Work.Standby = Standby{Lag: 5 * time.Minute, LagMax: time.Hour}
+		}, `critical disk-full 1: The disk of n1 is full (200 MB free), so ranges that need this node refuse new rows.
+			warning gc-held 0: The backup schedule of job 7 keeps the old versions of the last 40 minutes on the disks.
+			warning gc-held 0: The standby cluster keeps the old versions of the last 5 minutes on the disks of this one.
+			warning gc-held 0: The replication slot idle keeps the old versions of the last 60 minutes on the disks.
+			warning standby-lag 0: The standby cluster lacks the changes of the last 5 minutes.`},
+		{"schedule with enough space", 1, func(f *Facts) { f.Work.Schedules[0].Protected = ago(20 * time.Hour) }, ""},
 		{"store in memory", 1, func(f *Facts) { f.n(1).CapacityBytes, f.n(1).AvailableBytes = 0, 0 }, ""},
 		{"one slow sync", 3, func(f *Facts) {
 			f.n(2).Vitals.Disk = Disk{Waiting: 900 * ms, Usual: ms, Stalls: 1, Longest: 3 * time.Second}

@@ -189,6 +189,8 @@ type Schedule struct {
 	Archive time.Duration
 	// Began is the time of the first backup while it is unfinished, and otherwise zero.
 	Began time.Time
+	// Protected is the time since which the schedule keeps old versions, or zero.
+	Protected time.Time
 	// Damage is what the schedule has found in its location, or zero.
 	Damage Damage
 	// FailedRehearsal is the end of the last rehearsal if it has failed, or zero.

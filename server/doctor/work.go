@@ -146,7 +146,7 @@ func checkNoSchedule(e *exam) {
 // holdsBack reports whether a protection since a time keeps versions that garbage collection would remove. A consumer that keeps up
 // is some seconds behind, which matters only if --gc-ttl is very short.
 func (e *exam) holdsBack(since time.Time) bool {
-	return !since.IsZero() && e.Now.Sub(since) > max(e.GCTTL, time.Minute)
+	return !since.IsZero() && e.Now.Sub(since) > max(e.GCTTL, time.Minute) || e.holdsSpace(since)
 }
 
 // checkHistory reports versions that were removed although they are younger than --gc-ttl.
@@ -227,9 +227,9 @@ func checkJobs(e *exam) {
 		case held && j.Paused:
 			e.report(Warning, "gc-held", 0, "Job %d (%s) is paused, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
 				statement("RESUME JOB %d", j.ID).hint("If you no longer need the job, use CANCEL JOB instead.")
-		case held && (j.Continuous || j.Failing):
+		case held && (j.Continuous || j.Failing) || e.holdsSpace(j.Protected):
 			e.report(Warning, "gc-held", 0, "Job %d (%s) is behind, and keeps the old versions of the last %s on the disks.", j.ID, j.Kind, period(e.Now.Sub(j.Protected))).
-				statement(show, j.ID).hint("Repair its destination. If you no longer need the job, run CANCEL JOB %d.", j.ID)
+				statement(show, j.ID).hint("If the command shows an error, repair the destination. If you no longer need the job, run CANCEL JOB %d.", j.ID)
 		case j.Failing && j.Paused:
 			e.report(Warning, "job-failing", 0, "Job %d (%s) has stopped after an error.", j.ID, j.Kind).
 				statement(show, j.ID).hint("Remove the cause. Then use RESUME JOB, or ALTER SUBSCRIPTION ... ENABLE for a subscription.")

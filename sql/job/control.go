@@ -106,10 +106,13 @@ func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64
 
 // Cancel cancels a job in a separate transaction.
 func (r *Runner) Cancel(ctx context.Context, id uint64) error {
+	return r.Edit(ctx, id, func(j *Job) error { return j.SetStatus(Cancelling) })
+}
+
+// Edit is like Change, with a separate transaction.
+func (r *Runner) Edit(ctx context.Context, id uint64, fn func(*Job) error) error {
 	defer r.q.wakeRunner()
-	return r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
-		return r.change(ctx, txn, id, func(j *Job) error { return j.SetStatus(Cancelling) })
-	})
+	return r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error { return r.change(ctx, txn, id, fn) })
 }
 
 func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func(*Job) error) error {

@@ -71,7 +71,7 @@ func fromControl(err error) *Error {
 	if e, ok := errors.AsType[*kv.DiskFullError](err); ok {
 		return New(DiskFull, "could not write: the disk of node %d is nearly full", uint32(e.Node)).
 			WithDetail("%d MB are left, which are kept for deletions.", e.Available>>20).
-			WithHint("Add space or nodes. Or delete data, and free its space with \"spanlite range reclaim --keep=0s\".")
+			WithHint("Add space or nodes. Or delete data, and free its space with \"spanlite range reclaim --keep=0s\". That destroys the history: AS OF SYSTEM TIME and UNDROP then fail for earlier times, also for other tables.")
 	}
 	if e, ok := errors.AsType[*kv.TooLargeError](err); ok {
 		if e.Unit == "locks" {

@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -115,6 +116,55 @@ func TestReclaim(t *testing.T) {
 			require.EqualValues(t, 2, reclaim(0).Bytes>>20)
 		}
 	})
+}
+
+// TestReclaimWithSchedule frees a dropped table long before the next backup. The backups must still have its rows.
+func TestReclaimWithSchedule(t *testing.T) {
+	for name, clauses := range map[string]string{
+		"incremental":  "FULL BACKUP '@yearly'",
+		"archive":      "FULL BACKUP '@yearly' WITH (archive = '5s')",
+		"rare archive": "WITH (archive = '1h')",
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c := cluster.Start(t, cluster.Options{Nodes: 2})
+				s, dir := connect(t, c, 1), t.TempDir()
+				value := func(query string) string { return exec(t, s, query)[0][0] }
+				reclaim := func() (r server.Reclaimed) {
+					require.NoError(t, Admin(c, 2, func(a *server.AdminClient) (err error) {
+						r, err = a.Reclaim(t.Context(), 0)
+						return err
+					}))
+					return r
+				}
+				exec(t, s, "CREATE SCHEDULE main FOR BACKUP INTO '"+dir+"' RECURRING '@every 24h' "+clauses)
+				eventually(t, func() bool { return value("SELECT last_backup IS NOT NULL FROM spanlite_backup_schedules") == "t" })
+				exec(t, s, "CREATE TABLE large AS SELECT repeat(md5(i::text), 32768) FROM generate_series(1, 2) i")
+				time.Sleep(10 * time.Second)
+				before, job := value("SELECT now()"), value("SELECT job FROM spanlite_backup_schedules")
+				time.Sleep(time.Second)
+				exec(t, s, "DROP TABLE large")
+				exec(t, s, "PAUSE JOB "+job)
+				held := reclaim()
+				require.Zero(t, held.Bytes)
+				require.Contains(t, held.HeldBy, `schedule "main" (job `+job+", paused)")
+
+				exec(t, s, "RESUME JOB "+job)
+				freed := reclaim()
+				require.Empty(t, freed.HeldBy)
+				require.EqualValues(t, 2, freed.Bytes>>20)
+				exec(t, s, "RESTORE TABLE large FROM '"+dir+"' AS OF SYSTEM TIME '"+before+"'")
+				require.Equal(t, "2", value("SELECT count(*) FROM large"))
+				if name == "archive" {
+					files, _ := filepath.Glob(filepath.Join(dir, "manifests", "*_archive_*"))
+					require.Greater(t, len(files), 1, "the early backup does not copy the archived changes again")
+				}
+
+				time.Sleep(2 * time.Minute) // the schedule checks its backups
+				require.NotContains(t, strings.Join(problems(t, c, 1), "\n"), "backup-")
+			})
+		})
+	}
 }
 
 // TestSizeAfterTruncate checks that the estimated size follows the statements that replace all rows.

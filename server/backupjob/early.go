@@ -1,0 +1,93 @@
+package backupjob
+
+import (
+	"context"
+	"time"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/sql/job"
+)
+
+// A schedule protects all versions since its last backup. If a table fills the disks at 10:05 and is dropped at 10:10, an hourly
+// schedule would keep the disks full until 11:00. Ignoring the protection would leave a gap in the backups. So the schedule makes its
+// next backup early, in two cases: 'spanlite range reclaim' asks for it (CatchUp), or a disk is full (awaitDue).
+//
+// An early backup must be quick, so it does not copy again what the archive has:
+//
+//	              10:00                 10:10             11:00
+//	incremental  ---]                     (]----------------]
+//	archive        (](](](](](](](](](](](]
+//
+// No incremental layer covers these archive layers, so they stay until the retention deletes them.
+
+const (
+	// While a disk is full, a schedule backs up as soon as its last backup is fullDiskAge old. It looks at the disks every
+	// fullDiskPoll. The sum must be below store.ScarceGCTTL, or the schedule would delay the collection of garbage.
+	fullDiskAge, fullDiskPoll = 5 * time.Minute, time.Minute
+	// catchUpPatience limits the wait of CatchUp, so that 'spanlite range reclaim' can name a slow schedule within its timeout.
+	catchUpPatience, catchUpPoll = 20 * time.Second, 200 * time.Millisecond
+)
+
+// CatchUp makes the schedules copy the versions up to a timestamp in the past, and waits until they no longer protect them. It
+// returns without an error if a schedule is paused or takes too long. That schedule keeps its protection.
+func (b *Service) CatchUp(ctx context.Context, upTo hlc.Timestamp) error {
+	wanted := hlc.FromMicros(upTo.Micros() + 1)
+	for range catchUpPatience / catchUpPoll {
+		jobs, err := b.Jobs.Unfinished(ctx)
+		if err != nil {
+			return err
+		}
+		released := true
+		for _, j := range jobs {
+			if j.Kind != job.Schedule || j.Status != job.Running || j.Protected == 0 || j.Protected > upTo {
+				continue
+			}
+			released = false
+			if err := b.hurry(ctx, j, wanted); err != nil {
+				return err
+			}
+		}
+		if released {
+			break
+		}
+		if err := kv.Sleep(ctx, catchUpPoll); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// hurry sets ScheduleProgress.Wanted. This restarts the job, so hurry leaves a schedule alone while it writes a backup.
+func (b *Service) hurry(ctx context.Context, seen *job.Job, wanted hlc.Timestamp) error {
+	if _, p, err := DecodeJob[ScheduleJob, ScheduleProgress](seen); err != nil || len(p.Pending) > 0 || p.Wanted >= wanted {
+		return err
+	}
+	return b.Jobs.Edit(ctx, seen.ID, func(j *job.Job) error {
+		s, p, err := DecodeJob[ScheduleJob, ScheduleProgress](j)
+		if err == nil {
+			p.Wanted = max(p.Wanted, wanted)
+			s.Store(p, &j.State)
+		}
+		return err
+	})
+}
+
+// awaitDue waits until the time of the next backup, or until the schedule must back up early.
+func (s *scheduleRun) awaitDue(ctx context.Context, p ScheduleProgress, next time.Time) (early bool, err error) {
+	if s.Full == "" { // a full backup needs no earlier versions, so none are protected
+		return false, s.sleepUntil(ctx, next)
+	}
+	for {
+		now := s.b.Clock.Now()
+		switch {
+		case p.Wanted > p.Backup, now.Sub(p.Backup) >= fullDiskAge && s.b.DiskFull():
+			return true, nil
+		case next.Sub(now.Time()) <= fullDiskPoll:
+			return false, s.sleepUntil(ctx, next)
+		}
+		if err := s.sleepUntil(ctx, now.Time().Add(fullDiskPoll)); err != nil {
+			return false, err
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+)
+
+// reclaimAdvice is the only form in which a hint recommends a reclaim.
+const reclaimAdvice = `"spanlite range reclaim --keep=0s" frees the space of deleted data at once, but destroys the history: ` +
+	"AS OF SYSTEM TIME and UNDROP then fail for earlier times, also for other tables."
+
+// nearlyFull reports whether less than a tenth of the disk, or less than twice the reserve, is free.
+func (n Node) nearlyFull() bool {
+	return !n.Down && n.CapacityBytes > 0 && n.AvailableBytes < max(n.CapacityBytes/10, 2*n.ReserveBytes)
+}
+
+// holdsSpace reports whether a protection since a time keeps old versions on a disk that needs their space. A consumer that keeps up
+// is less than a minute behind.
+func (e *exam) holdsSpace(since time.Time) bool {
+	return !since.IsZero() && e.Now.Sub(since) > time.Minute && slices.ContainsFunc(e.Nodes, Node.nearlyFull)
+}
+
+// checkHeldSpace names the schedules and the standby that keep old versions on a nearly full disk. The checks of slots, jobs and
+// transactions report their own (holdsBack).
+func checkHeldSpace(e *exam) {
+	w := e.work()
+	for _, s := range w.Schedules {
+		if !e.holdsSpace(s.Protected) {
+			continue
+		}
+		f := e.report(Warning, "gc-held", 0, "The backup schedule of job %d keeps the old versions of the last %s on the disks.", s.Job, period(e.Now.Sub(s.Protected)))
+		f.remedy("spanlite backup schedule list")
+		if s.Paused || s.Failing {
+			f.hint("Resume or repair the schedule. If you drop it instead, the changes that it has not copied can never be restored.")
+		} else {
+			f.hint("A reclaim or a full disk makes the schedule back up at once, so the backups lose nothing. %s", reclaimAdvice)
+		}
+	}
+	if s := w.Standby; !s.Follows && s.Lag <= s.LagMax && e.holdsSpace(e.Now.Add(-s.Lag)) {
+		e.report(Warning, "gc-held", 0, "The standby cluster keeps the old versions of the last %s on the disks of this one.", period(s.Lag)).
+			remedy("spanlite standby status").
+			hint("Let the standby catch up. 'spanlite standby forget' releases the versions, but you must then build a new standby.")
+	}
+}
