@@ -293,6 +293,7 @@ func (d *diagnosis) nodeFacts() (nodes []doctor.Node) {
 			Impaired: c.store.Host().Liveness().StoreImpaired(s.Store), Replicas: int(s.Load.Ranges), Clock: clocks[s.Store],
 			Gateway: s.Gateway, Leases: int(s.Load.Leases),
 			Unfound:       c.net.roster.Unfound(s.Node),
+			Encrypted:     s.Encrypted,
 			DiskFailed:    c.farewells.has(s.Node, s.StartedMicros),
 			Stuck:         s.State == liveness.Decommissioning && c.checkDecommission(s.Store) != nil,
 			CapacityBytes: s.Load.CapacityBytes, AvailableBytes: s.Load.AvailableBytes, ReserveBytes: store.SpaceReserve(s.Load.CapacityBytes),
@@ -402,6 +403,7 @@ func (d *diagnosis) readVitals(context.Context) (doctor.Vitals, error) {
 	if p.folder.dir != "" || cfg.FS != nil { // a node in memory does not promise its history
 		v.HistoryFrom = timeOrZero(d.cluster.store.HistoryFrom(d.cluster.isDroppedTable))
 	}
+	v.KeyMissing = p.folder.encrypted.KeyMissing()
 	if err := p.auditLog().Err(); err != nil {
 		v.AuditError = err.Error()
 	}

@@ -100,7 +100,7 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
 		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
-		Omitted: g.omittedFromBackups,
+		Omitted: g.omittedFromBackups, DiskFull: c.diskFull,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
 	if p.cfg.Gateway { // agents would run its clients' statements on nodes with data
@@ -243,7 +243,7 @@ func (g *gateway) tempSpace() (*run.TempSpace, error) {
 	}
 	g.tempBytes = limit
 	space := run.NewTempSpace(dir, limit, g.proc.sockets.descriptors.spill)
-	if f.encrypted != nil {
+	if f.encrypted != nil || g.proc.cfg.Gateway { // the keys are random, so a gateway node needs no store key
 		space.Encrypt = encryption.Scratch
 	}
 	return space, nil

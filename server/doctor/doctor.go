@@ -77,8 +77,8 @@ var checks = []func(*exam){
 	checkTimekeeper, checkClocks, checkSpace, checkUnavailable, checkReplicas, checkDrained,
 	checkDecommissions, checkLostRedundancy, checkReplication, checkBehind, checkOverload, checkRecoveringNodes,
 	checkCPU, checkPlacement, checkCrossing,
-	checkCertificates, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
-	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
+	checkCertificates, checkEncryption, checkAuditLogs, checkConnections, checkBlockers, checkPrepared,
+	checkDamage, checkSchedules, checkRehearsals, checkLastBackup, checkHistory, checkHeldSpace, checkReader, checkSlots, checkJobs, checkCatalog, checkReleases, checkFlags, checkInsecure,
 	checkRedundancy, checkMissingFacts, checkDiskHistory, checkNoSchedule, checkStandby,
 }
 

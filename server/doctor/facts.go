@@ -70,6 +70,8 @@ type Node struct {
 	Up time.Duration
 	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock drifts.
 	Impaired bool
+	// Encrypted is true if the node had a store key at its last start.
+	Encrypted bool
 	// DiskFailed is true if the node has ended because its disk returned an error.
 	DiskFailed bool
 	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
@@ -121,6 +123,8 @@ type Vitals struct {
 	// HistoryFrom is the time up to which garbage collection has passed in some replica of the node, or zero.
 	HistoryFrom time.Time `json:"history_from,omitzero"`
 
+	// KeyMissing is true if the node can no longer read the key of its store.
+	KeyMissing bool `json:"key_missing,omitempty"`
 	// AuditError says why the audit log cannot be written, or is empty.
 	AuditError string `json:"audit_error,omitempty"`
 
@@ -148,6 +152,8 @@ type Standby struct {
 	Follows, Fenced, Copying bool
 	// The primary keeps its history while Lag is below LagMax.
 	Lag, LagMax time.Duration
+	// Exposed is true if the primary is encrypted, and a node of the standby is not.
+	Exposed bool
 }
 
 // Work describes what the cluster does for its users.
@@ -192,6 +198,8 @@ type Schedule struct {
 	Archive time.Duration
 	// Began is the time of the first backup while it is unfinished, and otherwise zero.
 	Began time.Time
+	// Protected is the time since which the schedule keeps old versions, or zero.
+	Protected time.Time
 	// Damage is what the schedule has found in its location, or zero.
 	Damage Damage
 	// FailedRehearsal is the end of the last rehearsal if it has failed, or zero.
