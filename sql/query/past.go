@@ -80,6 +80,15 @@ func (pa *Past) Timestamp(e ast.Expr) (hlc.Timestamp, error) {
 	return pa.state.PastTimestamp(d, t, e.Position())
 }
 
+// BackupTimestamp is like Timestamp, for a moment in a backup.
+func (pa *Past) BackupTimestamp(e ast.Expr) (hlc.Timestamp, error) {
+	d, t, err := pa.executor.evalAlone(e)
+	if err != nil {
+		return 0, err
+	}
+	return pa.state.BackupTimestamp(d, t, e.Position())
+}
+
 // Scope has what a session keeps for its transaction outside of session.Txn, such as cursors and advisory locks. A new scope is empty.
 type Scope interface {
 	// Swap exchanges the contents of the scope with those of the session.

@@ -164,7 +164,16 @@ func (s *State) DropPast() {
 }
 
 // PastTimestamp returns the timestamp for the value of AS OF SYSTEM TIME at a position in the statement.
-func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
+func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (hlc.Timestamp, error) {
+	ts, err := s.BackupTimestamp(d, t, pos)
+	if err != nil {
+		return 0, err
+	}
+	return ts, s.Node.CheckPast(ts)
+}
+
+// BackupTimestamp is like PastTimestamp, for a moment in a backup. The cluster may have been a standby then.
+func (s *State) BackupTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
 	if !s.MayReadPast() {
 		return 0, errReadPast()
 	}
@@ -212,7 +221,7 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Tim
 	case micros > now.Micros(): // the time may come from another node
 		s.Eval.Clock.Pass(hlc.FromMicros(micros))
 	}
-	return hlc.FromMicros(micros), s.Node.CheckPast(hlc.FromMicros(micros))
+	return hlc.FromMicros(micros), nil
 }
 
 // MayReadPast reports whether the current role may choose a time in the past.

@@ -331,7 +331,7 @@ func (u *Runner) restoreRequest(st *ast.Restore) (req RestoreRequest, err error)
 		req.Task.FallbackOwner = role.ID
 	}
 	if st.AsOf != nil {
-		req.At, err = u.Past.Timestamp(st.AsOf)
+		req.At, err = u.Past.BackupTimestamp(st.AsOf)
 	}
 	return req, err
 }
