@@ -55,7 +55,7 @@
 // SQL clients are authenticated by the rules in the setting hba_rules (package login). By default, a client needs the certificate
 // or the password of its role.
 //
-// The console has log-ins like those of SQL clients (package console). /health, /may-stop and /metrics are open to all (http.go).
+// The console has log-ins like those of SQL clients (package console). /health, /primary, /may-stop and /metrics are open to all (http.go).
 // Without certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page
 // can read it through a visitor's browser.
 //

@@ -50,6 +50,7 @@ const (
 var endPoints = map[string]audience{
 	"/":                             everyone, // passes requests on to the pages of a ready node
 	"GET /health":                   everyone,
+	"GET /primary":                  everyone,
 	"GET /may-stop":                 everyone,
 	"GET /metrics":                  everyone,
 	"GET /":                         everyone,

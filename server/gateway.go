@@ -97,9 +97,9 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	})
 	g.jobs = g.newJobRunner()
 	g.backups = backupjob.Service{
-		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
+		Cluster: g.standby.TimelineID, History: g.standby.History(c.dist), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
-		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
+		PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
 		Omitted: g.omittedFromBackups,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
@@ -116,7 +116,11 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
 		BeforeCommit: p.cfg.BeforeCommit, Network: network,
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
-		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
+		History: g.standby.History(catalogDB),
+		ClusterID: func() uint64 {
+			id := g.standby.TimelineID()
+			return binary.BigEndian.Uint64(id[:]) >> 1 // some clients read it as a signed number
+		},
 	})
 	g.sql.Observer().IndexSizes = func(add func(table, index uint32, bytes int64)) {
 		for _, r := range c.store.Infos() {

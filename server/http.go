@@ -15,6 +15,7 @@ import (
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/server/peer"
+	"github.com/spanlite/spanlite/server/standby"
 	"github.com/spanlite/spanlite/sql"
 )
 
@@ -38,6 +39,7 @@ func newMux(pages map[string]http.Handler) http.Handler {
 func (cl *clients) startPages() map[string]http.Handler {
 	return map[string]http.Handler{
 		"GET /health":       http.HandlerFunc(cl.serveHealth),
+		"GET /primary":      http.HandlerFunc(cl.servePrimary),
 		"GET /may-stop":     http.HandlerFunc(cl.serveMayStop),
 		"GET /debug/pprof/": cl.forAdministrators(debugHandler()),
 		"/": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -82,7 +84,9 @@ func (cl *clients) isAdministrator(r *http.Request) bool {
 }
 
 // isOpen reports whether a path is open to all. Monitoring uses these paths.
-func isOpen(path string) bool { return path == "/health" || path == "/may-stop" || path == "/metrics" }
+func isOpen(path string) bool {
+	return path == "/health" || path == "/primary" || path == "/may-stop" || path == "/metrics"
+}
 
 // ownPages protects the console from foreign web pages that a visitor's browser has open. It refuses requests from other sites.
 // If no certificate protects the console, it also refuses requests to a host name that is not known to be this node's. This
@@ -137,6 +141,17 @@ func (cl *clients) serveHealth(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	fmt.Fprintln(w, "ok")
+}
+
+// servePrimary is like serveHealth, but answers 200 only if the cluster of the node accepts writes.
+func (cl *clients) servePrimary(w http.ResponseWriter, r *http.Request) {
+	if g := cl.proc.upper.gateway.Load(); g != nil {
+		if role := g.standby.Status().Role; role != standby.Primary {
+			http.Error(w, fmt.Sprintf("the role of this cluster is %s, not primary", role), http.StatusServiceUnavailable)
+			return
+		}
+	}
+	cl.serveHealth(w, r)
 }
 
 // notReady returns the error for clients that connect before the node is ready.

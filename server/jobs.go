@@ -39,8 +39,10 @@ func (g *gateway) jobWorkers() map[job.Kind]job.Worker {
 }
 
 func (g *gateway) changefeeds() *changefeed.Feeds {
+	db := session.CatalogDB(g.db)
 	return &changefeed.Feeds{
-		DB: session.CatalogDB(g.db), Catalog: g.catalog, Buckets: g.proc.cfg.Buckets, Secrets: g.secrets, Cluster: g.cluster.identity.Cluster.Family(),
+		DB: db, History: g.standby.History(db), Catalog: g.catalog, Buckets: g.proc.cfg.Buckets, Secrets: g.secrets,
+		Cluster: func() string { return g.standby.TimelineID().Family() },
 	}
 }
 

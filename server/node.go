@@ -39,7 +39,7 @@ type Node struct {
 }
 
 // Start starts a node. It returns when the node serves SQL. If the node has join addresses, it first waits until its cluster is
-// initialised. ctx limits only the start. If the error is ErrRestart, the caller must call Start again.
+// initialised. ctx limits only the start. If the error is ErrRestart, the caller must call Start again, with Config.AfterRestart.
 func Start(ctx context.Context, cfg Config) (*Node, error) {
 	limitsHistory := cfg.GCTTL == 0 && cfg.StoreDir == "" && cfg.FS == nil && cfg.ListenAddr == noSocket
 	cfg = cfg.withDefaults()

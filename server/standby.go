@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -17,13 +18,34 @@ import (
 // openStandby reads whether the cluster is a primary or a standby.
 func (g *gateway) openStandby(ctx context.Context, wire *pgwire.Server) (*standby.Node, error) {
 	p, c := g.proc, g.cluster
+	var move func([]string)
+	if p.cfg.Gateway && !p.cfg.GatewayStays {
+		move = func(addrs []string) {
+			p.log.Info("the other cluster is the primary, so this gateway node ends its sessions and joins that cluster", "join", addrs)
+			p.end(&moveError{addrs})
+		}
+	}
 	return openWithRetry(ctx, standby.Open, standby.Config{
 		Cluster: c.identity.Cluster, Clock: c.clock, Sender: c.dist, Peers: c.peers, Service: c.net.service, Dialer: c.net.stranger,
 		Format: c.disk.engine.Format, Live: c.seemsLive, CutOff: c.cutOff, Users: g.catalogUsers, CopyKeys: g.copySecretKeys,
 		Disconnect: wire.Disconnect, Restart: func() { p.end(ErrRestart) }, Log: p.log, Gateway: p.cfg.Gateway,
-		Encrypted: p.folder.encrypted != nil,
-		Audit:     func(action string, subject any) { auditAction(g.audit, action, subject) },
+		Encrypted: p.folder.encrypted != nil, Move: move,
+		Audit: func(action string, subject any) { auditAction(g.audit, action, subject) },
 	})
+}
+
+// moveError is the ErrRestart of a gateway node that must join another cluster.
+type moveError struct{ join []string }
+
+func (*moveError) Error() string { return "the gateway node must join the primary cluster" }
+func (*moveError) Unwrap() error { return ErrRestart }
+
+// AfterRestart returns the configuration for the next start of a node that has ended with ErrRestart.
+func (c Config) AfterRestart(err error) Config {
+	if move, ok := errors.AsType[*moveError](err); ok {
+		c.Join, c.ClusterName = move.join, ""
+	}
+	return c
 }
 
 // copySecretKeys implements standby.Config.CopyKeys.
@@ -83,7 +105,7 @@ func (c *AdminClient) Promote(ctx context.Context, force bool) (standby.Status, 
 	s, err := adminCall[standby.Status](ctx, c, standby.CallPromote, force)
 	for ; err == nil && s.Role != standby.Primary; s, err = c.nextStandby(ctx) {
 		if s.Role == standby.Standby && s.Switch <= s.GivenUp {
-			return s, fmt.Errorf("the roles have not changed (if the primary is lost, use --force): %s", s.Refusal)
+			return s, fmt.Errorf("the roles have not changed: %s", s.Refusal)
 		}
 	}
 	return s, err

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -59,8 +60,10 @@ type Config struct {
 	AwaitSerializable func(ctx context.Context, database catalog.ID) error
 	// Changefeeds plans change feeds.
 	Changefeeds utility.Changefeeds
-	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups.
-	ClusterID uint64
+	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups. A planned switch to a
+	// standby keeps it. History has the changes that slots read.
+	ClusterID func() uint64
+	History   changes.History
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges.
 	Scans *scan.RemoteScans
 	// Temp is the disk space for sorts and hash tables that do not fit in memory.
@@ -166,9 +169,12 @@ func NewServer(cfg Config) *Server {
 	srv.notify = notify.NewHub(notify.Config{
 		DB: cfg.DB, Logger: cfg.Logger, WakeOthers: cfg.Cluster.WakeListeners, Subscribe: cfg.Cluster.SubscribeListeners,
 	})
-	srv.slots = &slot.Store{DB: srv.node.CatalogDB(), Cluster: cfg.ClusterID, MaxAge: func() time.Duration {
-		return settings.Age(settings.MaxSlotAge, srv.node.SystemSetting(settings.MaxSlotAge))
-	}}
+	srv.slots = &slot.Store{
+		DB: srv.node.CatalogDB(), History: cfg.History, Cluster: cfg.ClusterID, Standby: func() bool { return cfg.Catalog.Site().ReadOnly },
+		MaxAge: func() time.Duration {
+			return settings.Age(settings.MaxSlotAge, srv.node.SystemSetting(settings.MaxSlotAge))
+		},
+	}
 	srv.journals = srv.newJournals()
 	srv.host = &host.Node{
 		Local: srv, Cluster: cfg.Cluster, Shared: srv.node, Observer: srv.observer, Queries: srv.queries, Slots: srv.slots, Jobs: cfg.Jobs,

@@ -128,9 +128,13 @@ func (p *process) run(ctx context.Context) error {
 		return err
 	}
 	for ctx.Err() == nil {
-		if err := p.serve(ctx); !errors.Is(err, server.ErrRestart) {
+		err := p.serve(ctx)
+		if !errors.Is(err, server.ErrRestart) {
 			return err
 		}
+		p.mu.Lock()
+		p.cfg = p.cfg.AfterRestart(err)
+		p.mu.Unlock()
 	}
 	return nil
 }

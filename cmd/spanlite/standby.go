@@ -78,7 +78,11 @@ func newPromote(a *admin) *cobra.Command {
 		Use:   "promote",
 		Short: "Make the standby at --host the primary",
 		Long: `Make the standby at --host the primary. The old primary stops accepting writes first, so
-nothing is lost. It then becomes the standby.`,
+nothing is lost. It then becomes the standby. Backup schedules, change feeds, replication
+slots and gateway nodes continue with the new primary.
+
+With --force, the old primary still accepts writes for as long as it runs and cannot
+reach the new one.`,
 		Args: noArgs,
 		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
 			s, err := c.Promote(ctx, force)
@@ -90,11 +94,15 @@ nothing is lost. It then becomes the standby.`,
 				fmt.Println("the cluster is the primary, and has all writes; the old primary becomes its standby")
 			case s.Origin.Moment == 0:
 				fmt.Println("the cluster is the primary again")
-				return nil
 			default:
 				fmt.Printf("the cluster is the primary, with all writes up to %s\n", backup.FormatTime(s.Origin.Moment))
 			}
-			warn("backup schedules, change feeds and replication slots have not moved: create them in this cluster")
+			if s.Origin.Unfenced {
+				warn("the old primary is not fenced: if it still runs, it accepts writes until it reaches this cluster; stop its nodes, or keep clients away")
+			}
+			if !s.Origin.Planned {
+				warn("replication slots and change feeds cannot continue: create them again; backup schedules begin again with a full backup")
+			}
 			return nil
 		}),
 	}

@@ -76,6 +76,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.file, config.FileFlag, "", "YAML file with values for the other flags")
 	f.StringVar(&cfg.StoreDir, "store", "", "folder of the node's data; made if it does not exist")
 	f.BoolVar(&cfg.Gateway, "gateway", false, "run SQL and store nothing; needs --join instead of --store")
+	f.BoolVar(&cfg.GatewayStays, "gateway-stays", false, "keep a gateway node in its cluster while this is a standby, instead of following the primary")
 	f.StringVar(&cfg.ListenAddr, "listen-addr", "127.0.0.1:"+server.DefaultListenPort, "where other nodes and administrators connect")
 	f.StringVar(&cfg.AdvertiseAddr, "advertise-addr", "", "address told to other nodes (default: --listen-addr)")
 	f.StringVar(&cfg.SQLAddr, "sql-addr", "127.0.0.1:"+server.DefaultSQLPort, "where SQL clients connect")

@@ -35,6 +35,15 @@ func (c ClusterID) Successor() ClusterID {
 // SameFamily reports whether the id with the text other has the family of c.
 func (c ClusterID) SameFamily(other string) bool { return strings.HasSuffix(other, c.Family()) }
 
+// SameFamily is like ClusterID.SameFamily, for the texts of two ids.
+func SameFamily(a, b string) bool { return len(a) > 2*familyAt && strings.HasSuffix(b, a[2*familyAt:]) }
+
+// InFamilyOf returns c with the family of another id.
+func (c ClusterID) InFamilyOf(other ClusterID) ClusterID {
+	copy(c[familyAt:], other[familyAt:])
+	return c
+}
+
 // Identity says to which cluster, node and store an engine belongs. It is written when the node is initialised or joins a
 // cluster. Only a recovery or a fork changes it.
 type Identity struct {

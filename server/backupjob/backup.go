@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/clusterversion"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/priority"
+	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/peer"
@@ -37,16 +39,19 @@ const (
 
 // Service starts and runs the jobs of one node. It implements utility.Backups, and is safe for concurrent use.
 type Service struct {
-	// Cluster is the id of the cluster, and Release names the program.
-	Cluster, Release string
-	// Recovered reports whether another id is that of this cluster before a recovery.
-	Recovered func(cluster string) bool
+	// Cluster returns the id under which the cluster writes to locations. A planned switch to a standby keeps it. A recovery and a
+	// forced promotion keep only its family.
+	Cluster func() storage.ClusterID
+	// Release names the program.
+	Release string
 	// Format returns the format of the node's store.
 	Format func() clusterversion.Version
 	Clock  *hlc.Clock
 	Sender kv.Sender
-	DB     catalog.DB
-	Peers  *peer.Set
+	// History provides the rows and changes for layers.
+	History changes.History
+	DB      catalog.DB
+	Peers   *peer.Set
 	// Ranges returns all ranges in key order.
 	Ranges func(context.Context) ([]Range, error)
 	// PrepareRange is store.Store.PrepareRange. RangeMaxBytes is the size above which a range splits.
@@ -162,8 +167,8 @@ func (b *Service) openForJob(ctx context.Context, run *job.Run, p Place) (*backu
 	if err != nil {
 		return nil, err
 	}
-	// A recovery gives the cluster a new id, because its history may differ from that in the location.
-	if err := loc.BelongsTo(b.Cluster); err != nil {
+	// A recovery or a forced promotion gives the cluster a new id, because its history may differ from that in the location.
+	if err := loc.BelongsTo(b.Cluster().String()); err != nil {
 		loc.Close()
 		return nil, job.Permanent(backupError(err))
 	}
@@ -212,7 +217,7 @@ func (b *Service) Prepare(ctx context.Context, t utility.BackupTarget, create bo
 	if err != nil {
 		return nil, p, backupError(err)
 	}
-	cluster := b.Cluster
+	cluster := b.Cluster().String()
 	if create {
 		loc, err = backup.Create(ctx, t.URL, b.Buckets, key, cluster)
 	} else if loc, err = backup.Open(ctx, t.URL, b.Buckets, key); err == nil {
@@ -297,11 +302,8 @@ func (b *Service) Start(ctx context.Context, req utility.BackupRequest) (uint64,
 		}
 		if last, err := loc.At(ctx, layer.After); err != nil {
 			return 0, restoreError(err)
-		} else if last.Cluster != b.Cluster {
-			return 0, needsFull("The cluster has been recovered from a lost quorum since.")
-		}
-		if layer.After < b.Schema.Config.Source.Site().Since {
-			return 0, needsFull("The cluster has been a standby since.")
+		} else if last.Cluster != b.Cluster().String() {
+			return 0, needsFull("The cluster has been recovered from a lost quorum, or promoted by force, since.")
 		}
 	}
 	if layer.UpTo, err = b.LaterThanAll(ctx); err != nil {

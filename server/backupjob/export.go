@@ -68,7 +68,7 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 	b.Clock.Update(upTo)
 	var rows kv.Sender = namingSender{b}
 	if len(stuck) > 0 {
-		rows = omittingSender{b.Sender, stuck}
+		rows = omittingSender{b.History, stuck}
 	}
 	var branches []storedBranch
 	// created says that no earlier layer has the key.
@@ -80,16 +80,23 @@ func (b *Service) Export(ctx context.Context, w *backup.Writer, after, upTo hlc.
 		}
 		return w.Add(ctx, r)
 	}
-	for _, span := range spans {
-		var err error
-		if after == 0 {
-			err = b.ExportRows(ctx, rows, span, upTo, func(r backup.Record) error { return add(r, true) })
-		} else {
-			err = b.exportChanges(ctx, span, after, upTo, add)
-		}
-		if err != nil {
+	for i := 0; after == 0 && i < len(spans); i++ {
+		if err := b.ExportRows(ctx, rows, spans[i], upTo, func(r backup.Record) error { return add(r, true) }); err != nil {
 			return nil, err
 		}
+	}
+	// Each part of the history gets its own files.
+	for after != 0 && after < upTo {
+		end := min(upTo, b.History.End(after))
+		for _, span := range spans {
+			if err := b.exportChanges(ctx, span, after, end, add); err != nil {
+				return nil, err
+			}
+		}
+		if err := w.Rewind(ctx); err != nil {
+			return nil, err
+		}
+		after = end
 	}
 	for _, br := range branches {
 		if err := w.Rewind(ctx); err != nil {
@@ -234,7 +241,7 @@ type namingSender struct{ *Service }
 // Send implements kv.Sender.
 func (s namingSender) Send(ctx context.Context, b *kv.Batch) error {
 	b.LockTimeoutMicros = backupWait.Microseconds()
-	err := s.Sender.Send(ctx, b)
+	err := s.History.Send(ctx, b)
 	busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
 	if !ok {
 		return err

@@ -54,7 +54,7 @@ type layerWriter struct {
 func (b *Service) WriteLayer(
 	ctx context.Context, loc *backup.Location, place Place, layer backup.Layer, mayOmit bool, report func(context.Context, float64) error,
 ) (*backup.Manifest, error) {
-	m := &backup.Manifest{Layer: layer, Format: b.Format(), Cluster: b.Cluster, Release: b.Release}
+	m := &backup.Manifest{Layer: layer, Format: b.Format(), Cluster: b.Cluster().String(), Release: b.Release}
 	if layer.Kind != backup.Archive { // each attempt at an archive layer has another end
 		if complete, err := loc.Manifest(ctx, layer); !errors.Is(err, fs.ErrNotExist) {
 			return complete, err

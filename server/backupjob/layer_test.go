@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
@@ -23,7 +24,7 @@ func newService(t *testing.T) *Service {
 	require.NoError(t, db.Run(t.Context(), func(ctx context.Context, txn catalog.Txn) error {
 		return txn.Put(ctx, keys.TablePrefix(nil, keys.FirstUserTable), []byte("row"))
 	}))
-	return &Service{Cluster: "cluster", Clock: hlc.NewClock(hlc.WallSource, 0), Sender: db, DB: db}
+	return &Service{Clock: hlc.NewClock(hlc.WallSource, 0), Sender: db, History: changes.Local{Sender: db}, DB: db}
 }
 
 // TestExportNeedsSameFolder checks that a node does not write to a copy of the folder, or to a new one at the same path.

@@ -33,7 +33,7 @@ const stuckWait = 100 * time.Millisecond
 func (b *Service) awaitPrepared(ctx context.Context, ts hlc.Timestamp, mayOmit bool) (stuck []kv.TxnMeta, err error) {
 	rest := keys.Span{Start: keys.SystemMin, End: keys.TablePrefix(nil, keys.FirstUserTable)}
 	for wait := stuckWait; mayOmit && wait < backupWait; {
-		err := changes.AwaitPrepared(ctx, changes.Impatient{Sender: b.Sender, Wait: wait}, rest, ts)
+		err := changes.AwaitPrepared(ctx, changes.Impatient{Sender: b.History, Wait: wait}, rest, ts)
 		busy, ok := errors.AsType[*kv.LockNotAvailableError](err)
 		if !ok {
 			return stuck, err

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/events"
@@ -269,7 +270,7 @@ var errBackupsLost = errors.New("the last backups are missing from the location,
 
 // needsFullBackup reports whether err means that no layer can continue the earlier ones.
 func needsFullBackup(err error) bool {
-	return IsA[*kv.BeforeGCError](err) || errors.Is(err, errBackupsLost)
+	return IsA[*kv.BeforeGCError](err) || errors.Is(err, errBackupsLost) || errors.Is(err, changes.ErrUnreachable)
 }
 
 // update calls fn to change the saved progress, and returns the result. fn may be called again with its own result, if the outcome
@@ -421,9 +422,9 @@ func (b *Service) runSchedule(ctx context.Context, run *job.Run) error {
 		return backupError(err)
 	}
 	defer s.loc.Close()
-	if owner := s.loc.Cluster(); owner != b.Cluster {
-		if !b.Recovered(owner) {
-			return backupError(s.loc.BelongsTo(b.Cluster)) // the original of a fork still writes there
+	if owner := s.loc.Cluster(); owner != b.Cluster().String() {
+		if !b.Cluster().SameFamily(owner) {
+			return backupError(s.loc.BelongsTo(b.Cluster().String())) // the original of a fork still writes there
 		}
 		if progress, err = s.adopt(ctx); err != nil {
 			return backupError(err)
@@ -466,14 +467,15 @@ func (s *scheduleRun) beginAgain(ctx context.Context, reason error) (SchedulePro
 	})
 }
 
-// adopt continues a schedule after a recovery has given the cluster a new id. The backups may have transactions that the cluster has
-// lost, so no layer may continue them. The progress is saved first, because only the label shows that this has yet to be done.
+// adopt continues a schedule after a recovery or a forced promotion has given the cluster a new id. The backups may have transactions
+// that the cluster has lost, so no layer may continue them. The progress is saved first, because only the label shows
+// that this has yet to be done.
 func (s *scheduleRun) adopt(ctx context.Context) (ScheduleProgress, error) {
-	p, err := s.beginAgain(ctx, errors.New("the cluster has been recovered from a lost quorum"))
+	p, err := s.beginAgain(ctx, errors.New("the cluster has been recovered from a lost quorum, or promoted by force"))
 	if err != nil {
 		return p, err
 	}
-	return p, s.loc.Adopt(ctx, s.b.Cluster)
+	return p, s.loc.Adopt(ctx, s.b.Cluster().String())
 }
 
 // saved returns the job as it is now, and its progress.

@@ -23,6 +23,7 @@ type feed struct {
 	// ctx is the attempt's context. It is a field because the methods of logical.Handler take no context.
 	ctx  context.Context
 	db   catalog.DB
+	past kv.Sender
 	task *task
 	out  *output
 	enc  encoder
@@ -59,7 +60,7 @@ func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
 	}
 	defer s.close()
 	fd := &feed{
-		ctx: ctx, db: f.DB, task: t, out: &output{run: run, sink: s, task: t},
+		ctx: ctx, db: f.DB, past: f.History, task: t, out: &output{run: run, sink: s, task: t},
 		enc: encoder{task: t, ec: expr.NewEvalContext(ctx, types.DefaultSettings())},
 	}
 	err = fd.run(f.stream(fd, max(t.Start, run.Job.HighWater)), t.Scan && run.Job.HighWater == 0)
@@ -71,7 +72,7 @@ func (f *Feeds) Run(ctx context.Context, run *job.Run) error {
 
 func (f *Feeds) stream(fd *feed, after hlc.Timestamp) *logical.Stream {
 	cfg := logical.Config{
-		DB: f.DB, Catalog: f.Catalog, Database: fd.task.Database, After: after,
+		DB: f.DB, History: f.History, Catalog: f.Catalog, Database: fd.task.Database, After: after,
 		Tables: fd.watches, EndsWindow: fd.endsWindow, WholeUpdates: true,
 	}
 	if !isWebhook(fd.task.Sink) {
@@ -297,7 +298,7 @@ func (f *feed) scan(t *topic, leaves []*catalog.Table, ts hlc.Timestamp, kind sc
 		if kind == deletes {
 			at, send = ts.Prev(), func(row types.Row) error { return f.send(t, leaf, ts, row, nil) }
 		}
-		if err := logical.Scan(f.ctx, f.db, leaf, at, send); err != nil {
+		if err := logical.Scan(f.ctx, f.past, leaf, at, send); err != nil {
 			return err
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -20,12 +21,13 @@ import (
 // Feeds plans and runs the change feeds of a node. It is safe for concurrent use.
 type Feeds struct {
 	DB      catalog.DB
+	History changes.History
 	Catalog catalog.Source
 	// Buckets opens sinks in S3. It may be nil.
 	Buckets objectstore.Buckets
 	Secrets *secret.Keyring
-	// Cluster identifies the cluster. It changes with a fork or a restore, but not with a recovery.
-	Cluster string
+	// Cluster identifies the cluster. It changes with a fork or a restore, but not with a recovery or a switch to a standby.
+	Cluster func() string
 }
 
 // task is the payload of a job, in JSON. Sink and AuthHeader are secret, so they are stored in sealed form.

@@ -44,7 +44,7 @@ func (f *Feeds) openSink(t *task, attempt string) (sink, error) {
 	if e, ok := errors.AsType[*objectstore.URLError](err); ok {
 		return nil, fmt.Errorf("%s (a webhook begins with https:// or http://)", e.Reason)
 	}
-	return &files{store: store, attempt: attempt, cluster: f.Cluster}, err
+	return &files{store: store, attempt: attempt, cluster: f.Cluster()}, err
 }
 
 // redact returns the URL of a sink without secrets.

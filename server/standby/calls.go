@@ -114,7 +114,7 @@ func (n *Node) follow(ctx context.Context, req FollowRequest) error {
 	}
 	c, _, err := n.link.find(ctx, req.Addrs)
 	if err != nil {
-		return err
+		return fmt.Errorf("%w\nName the --listen-addr of a running node with a trusted certificate, and not its --sql-addr", err)
 	}
 	if err := n.Look(ctx); err != nil {
 		return err
@@ -230,6 +230,7 @@ func (n *Node) promote(ctx context.Context, force bool) error {
 			if c, _, err := n.link.find(ctx, s.Addrs); err == nil && !c.CutOff && n.isPartner(s, c) && c.Role != Fenced {
 				return fmt.Errorf("the other cluster runs, with the role %s", c.Role)
 			}
+			s.Timeline = n.timeline(s).broken(n.cfg.Cluster, now) // the other cluster may have served the readers meanwhile
 			s.Role, s.Term, s.Origin = Primary, max(s.Term+1, n.superseded.Load()+1, now), Origin{Since: s.Origin.Since}
 		default:
 			return fmt.Errorf("the role of the cluster at --host is %s, not standby", s.Role)

@@ -34,7 +34,6 @@ const (
 var (
 	userTables = keys.Span{Start: keys.TablePrefix(nil, keys.FirstUserTable), End: keys.KeyMax}
 	systemRows = keys.Span{Start: keys.SystemMin, End: userTables.Start}
-	jobs       = catalog.SystemSpan(catalog.SysJobs)
 )
 
 // writer writes rows for the owner. Between two calls of flush, keys must not descend. The last value of a key wins.
@@ -65,11 +64,11 @@ func (o *owner) write(ctx context.Context, target hlc.Timestamp, fn func(context
 	return w.flush(ctx)
 }
 
-// set writes a row as a backup has it. A nil value deletes the key.
+// set writes a row as a standby has it. A nil value deletes the key.
 func (w *writer) set(ctx context.Context, key keys.Key, value []byte) error {
 	if plain, def := catalog.WithoutBranch(key, value); def != nil {
 		value = plain
-	} else if !backupjob.BelongsInBackup(key, value) {
+	} else if !copiedRow(key, value) {
 		value = nil
 	}
 	if last := len(w.page) - 1; last >= 0 && bytes.Equal(w.page[last].Key, key) {
@@ -233,6 +232,9 @@ func (o *owner) copyAll(ctx context.Context, from remote) error {
 			return w.set(ctx, r.Key, r.Value)
 		})
 		if err != nil {
+			return err
+		}
+		if err := w.copyReaders(ctx, from, at); err != nil {
 			return err
 		}
 		return w.copyBranches(ctx, from, at)

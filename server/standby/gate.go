@@ -8,8 +8,6 @@ import (
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/server/backupjob"
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -40,8 +38,7 @@ func (g *gate) Send(ctx context.Context, b *kv.Batch) error {
 		case ctx.Value(passKey{}) != nil, ctx.Value(lease.WritesKey{}) != true && !slices.ContainsFunc(b.Ops, writesData):
 			return g.Sender.Send(ctx, b)
 		case !writable || g.n.closed.Load():
-			return sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot write, because this cluster is not the primary").
-				WithHint("spanlite standby status shows the other cluster.")
+			return notPrimary("write")
 		}
 		// The process has stood still. The standby may have been promoted meanwhile.
 		if err := kv.Sleep(ctx, retryPause); err != nil {
@@ -50,9 +47,12 @@ func (g *gate) Send(ctx context.Context, b *kv.Batch) error {
 	}
 }
 
-var slots = catalog.SystemSpan(catalog.SysSlots)
+func notPrimary(action string) error {
+	return sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot %s, because this cluster is not the primary", action).
+		WithHint("spanlite standby status shows the other cluster.")
+}
 
-// writesData reports whether an operation changes rows that a standby copies, or a replication slot.
+// writesData reports whether an operation changes rows that a standby copies.
 func writesData(o kv.Op) bool {
 	if o.Kind == kv.OpIncrement && o.Delta == 0 && o.Ahead > 0 { // it reads a sequence
 		return false
@@ -61,11 +61,8 @@ func writesData(o kv.Op) bool {
 		return o.End.Commit && o.End.SentAt != 0 && slices.ContainsFunc(o.End.Intents, func(s keys.Span) bool { return s.End != nil || copied(s.Start) })
 	}
 	rows := o.Kind.RowUse() == kv.WritesRow || o.Kind.Effect() == kv.AddsRows || o.Kind == kv.OpDeleteRange || o.Kind == kv.OpClear
-	return rows && (copied(o.Key) || slots.Contains(o.Key))
+	return rows && copied(o.Key)
 }
-
-// copied reports whether a standby gets the values of a key from its primary.
-func copied(key keys.Key) bool { return backupjob.BelongsInBackup(key, nil) }
 
 // limitBackdating keeps the counters of a batch above the promotion. The old primary copies only the later versions.
 func limitBackdating(b *kv.Batch, promotion hlc.Timestamp) {

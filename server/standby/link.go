@@ -35,6 +35,7 @@ type Card struct {
 
 func (n *Node) card() *Card {
 	c := &Card{State: *n.state.Load(), Cluster: n.cfg.Cluster, Format: n.cfg.Format(), CutOff: n.cfg.CutOff(), Encrypted: n.cfg.Encrypted}
+	c.Timeline = n.timeline(&c.State)
 	for _, s := range n.cfg.Peers.Registry.DataNodes() {
 		if s.State != liveness.Decommissioned {
 			c.Nodes = append(c.Nodes, s.Addr)
@@ -110,6 +111,8 @@ func (l *link) close() {
 	}
 }
 
+var errNoAnswer = errors.New("the other cluster does not answer")
+
 // find asks all addresses at once. It returns the first answer of a node with a quorum, or else any answer.
 func (l *link) find(ctx context.Context, addrs []string) (found *Card, at string, err error) {
 	return l.findWithin(ctx, addrs, askTimeout)
@@ -146,15 +149,14 @@ func (l *link) findWithin(ctx context.Context, addrs []string, timeout time.Dura
 	}
 	if wg.Wait(); found == nil {
 		if e, ok := errors.AsType[*rpc.CallError](err); ok && ctx.Err() == nil {
-			err = fmt.Errorf("%s must be the --listen-addr of a running node with a trusted certificate, and not its --sql-addr (%s)",
-				e.Target, strings.TrimPrefix(e.Cause.Error(), "rpc error: code = Unavailable desc = "))
+			err = fmt.Errorf("%s: %s", e.Target, strings.TrimPrefix(e.Cause.Error(), "rpc error: code = Unavailable desc = "))
 		}
-		return nil, "", fmt.Errorf("no node of the other cluster answers: %w", cmp.Or(err, errors.New("no address")))
+		return nil, "", fmt.Errorf("%w: %w", errNoAnswer, cmp.Or(err, errors.New("no address")))
 	}
 	return found, at, nil
 }
 
-// remote is a node of the primary. As a kv.Sender, it reads at timestamps in the past.
+// remote is a node of the other cluster. As a kv.Sender, it reads at timestamps in the past.
 type remote struct {
 	link *link
 	addr string
@@ -170,7 +172,7 @@ func (r remote) send(ctx context.Context, addr, name string, payload []byte) ([]
 	wg.Go(func() {
 		for kv.Sleep(ctx, askPause) == nil {
 			if c, _, err := r.link.find(ctx, []string{addr}); err != nil || c.CutOff {
-				cancel(fmt.Errorf("%s is silent, or cut off from its cluster", addr))
+				cancel(fmt.Errorf("%w: %s is silent, or cut off from its cluster", errNoAnswer, addr))
 			}
 		}
 	})
@@ -184,13 +186,22 @@ func (r remote) send(ctx context.Context, addr, name string, payload []byte) ([]
 // readWait limits the wait for a transaction, so that operators see the reason of a lag.
 const readWait = 10 * time.Second
 
-// Send implements kv.Sender. The request is the ID of the primary, followed by the batch.
+// Send implements kv.Sender.
 func (r remote) Send(ctx context.Context, b *kv.Batch) error {
-	b.LockTimeoutMicros = readWait.Microseconds()
-	reply, err := r.send(ctx, r.addr, callRead, kv.Codec{}.AppendBatch(slices.Clone(r.card.Cluster[:]), b))
+	reply, err := r.read(ctx, b)
 	if err != nil {
 		return err
 	}
+	return decodeRead(reply, b)
+}
+
+// read sends the ID of the other cluster, followed by the batch. It returns the encoded reply.
+func (r remote) read(ctx context.Context, b *kv.Batch) ([]byte, error) {
+	b.LockTimeoutMicros = readWait.Microseconds()
+	return r.send(ctx, r.addr, callRead, kv.Codec{}.AppendBatch(slices.Clone(r.card.Cluster[:]), b))
+}
+
+func decodeRead(reply []byte, b *kv.Batch) error {
 	result, err := kv.Codec{}.DecodeReply(reply, b)
 	if backupjob.IsA[*kv.LockNotAvailableError](result) {
 		return errors.New("a transaction of the primary must end first; pg_prepared_xacts probably lists it")

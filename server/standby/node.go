@@ -40,7 +40,7 @@ const (
 	retryPause  = 20 * time.Millisecond
 )
 
-// Config connects a Node with the rest of its process. All fields are required.
+// Config connects a Node with the rest of its process. All fields but Move are required.
 type Config struct {
 	Cluster storage.ClusterID
 	Clock   *hlc.Clock
@@ -65,6 +65,8 @@ type Config struct {
 	CopyKeys func(ctx context.Context, send peer.Transport[string], addr string) error
 	// Disconnect closes the connections of all clients. Restart asks for a restart of the node.
 	Disconnect, Restart func()
+	// Move asks for a restart as a gateway node of the cluster at some addresses. It is nil unless the node follows the primary.
+	Move func(addrs []string)
 	// Audit records a command.
 	Audit func(action string, subject any)
 	Log   *slog.Logger
@@ -128,6 +130,20 @@ func (n *Node) Serve(db catalog.DB, source *lease.Source) {
 		return nil
 	})
 	n.repeat(ctx, roundPause, func(s *State) bool { return s.Role.Follows() && s.Copies == n.copies && !n.cfg.Gateway }, (&owner{n: n}).maybeWork)
+	n.repeat(ctx, roundPause, func(s *State) bool { return s.Partner != "" && n.cfg.Move != nil }, n.maybeMove)
+}
+
+// maybeMove moves a gateway node to the other cluster if that is the primary. It needs no quorum, so it also works after a disaster.
+func (n *Node) maybeMove(ctx context.Context) error {
+	s := n.state.Load()
+	if n.writable(s) {
+		return nil
+	}
+	c, _, _ := n.link.find(ctx, s.Addrs)
+	if c != nil && c.Role == Primary && !c.CutOff && n.isRelated(s, c) && (c.Term > s.Term || c.Term == s.Term && s.Role.Follows()) {
+		n.cfg.Move(c.Nodes)
+	}
+	return nil
 }
 
 // Close stops the background work and waits for it.
@@ -274,7 +290,7 @@ func (n *Node) ask(ctx context.Context, s *State) {
 
 // hear notes an answer, which may be nil. A promoted standby supersedes this cluster even if it has forgotten it since.
 func (n *Node) hear(s *State, c *Card) {
-	if c != nil && (n.isPartner(s, c) || c.Cluster.SameFamily(s.Partner) && n.cfg.Cluster.SameFamily(c.Origin.Cluster)) {
+	if c != nil && n.isRelated(s, c) {
 		n.heard.Store(c)
 		if c.Role == Primary || c.Role == Promoting {
 			n.superseded.Raise(c.Term)
@@ -295,6 +311,11 @@ func (n *Node) checkEncryption(primary *Card) {
 // isPartner reports whether two clusters name each other. Either may have been recovered from a lost quorum since.
 func (n *Node) isPartner(s *State, c *Card) bool {
 	return c.Cluster.SameFamily(s.Partner) && n.cfg.Cluster.SameFamily(c.Partner)
+}
+
+// isRelated reports whether c is the partner, or a promoted standby that has forgotten this cluster since.
+func (n *Node) isRelated(s *State, c *Card) bool {
+	return n.isPartner(s, c) || c.Cluster.SameFamily(s.Partner) && n.cfg.Cluster.SameFamily(c.Origin.Cluster)
 }
 
 // react changes the role of a primary as the partner's last answer demands.

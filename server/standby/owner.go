@@ -1,7 +1,6 @@
 package standby
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -15,12 +14,10 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
-	"github.com/spanlite/spanlite/sql/job"
 )
 
 const (
@@ -76,7 +73,9 @@ func (o *owner) maybeWork(ctx context.Context) error {
 	defer func() { o.epoch = 0 }()
 	return cmp.Or(unlessTaken(o.save(ctx, func(s *State) {
 		if s.Error = err.Error(); s.Role == Standby && s.Switch > s.GivenUp {
-			s.GivenUp, s.Refusal = s.Switch, s.Error
+			if s.GivenUp, s.Refusal = s.Switch, s.Error; errors.Is(err, errNoAnswer) {
+				s.Refusal += "\nA planned switch needs the primary. If it is lost, add --force, which gives up the writes that have not arrived"
+			}
 		}
 	})), err)
 }
@@ -182,7 +181,8 @@ func (o *owner) begin(ctx context.Context) error {
 	}
 	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
 		s.Role, s.Work, s.Copies, s.Deadline = Standby, Work{At: at}, s.Copies+1, 0
-		return dropReaders(ctx, t)
+		s.Timeline = r.card.Timeline
+		return dropPins(ctx, t)
 	})
 	if err == nil {
 		o.n.logRole(Standby, "primary", o.s.Partner)
@@ -190,20 +190,14 @@ func (o *owner) begin(ctx context.Context) error {
 	return err
 }
 
-// dropReaders removes the slots of a former primary, and all that keeps its history for slots, jobs and branches.
-func dropReaders(ctx context.Context, t catalog.Txn) error {
-	ofJobs, _ := liveness.LastingProtection("job/", 0)
-	ofSlots, _ := liveness.LastingProtection("slot/", 0)
-	drop := func(key, _ []byte) error {
-		if slots.Contains(key) || branch.IsPinRow(key) || bytes.HasPrefix(key, ofJobs) || bytes.HasPrefix(key, ofSlots) {
+// dropPins removes the rows that keep the history of a former primary for its branches.
+func dropPins(ctx context.Context, t catalog.Txn) error {
+	return catalog.ScanAll(ctx, t, keys.Span{Start: keys.SystemMin, End: keys.SystemEnd}, func(key, _ []byte) error {
+		if branch.IsPinRow(key) {
 			return t.Delete(ctx, key)
 		}
 		return nil
-	}
-	if err := catalog.ScanAll(ctx, t, keys.Span{Start: keys.SystemMin, End: keys.SystemEnd}, drop); err != nil {
-		return err
-	}
-	return catalog.ScanAll(ctx, t, slots, drop)
+	})
 }
 
 // round applies the next interval. If a switch is planned, it also fences the primary and applies the rest.
@@ -245,6 +239,9 @@ func (o *owner) advance(ctx context.Context, r remote, upTo hlc.Timestamp, last 
 	}
 	err = o.save(ctx, func(s *State) {
 		s.Moment, s.Work, s.Deadline, s.Addrs, s.Term = upTo, Work{At: at}, 0, r.card.Nodes, max(s.Term, r.card.Term)
+		if !r.card.Role.Follows() { // otherwise the node has not heard of its cluster's promotion yet
+			s.Timeline = r.card.Timeline
+		}
 		if last {
 			s.beginPromotion(at, true)
 		}
@@ -257,18 +254,23 @@ func (o *owner) advance(ctx context.Context, r remote, upTo hlc.Timestamp, last 
 
 // promote makes the cluster the primary, with the rows of its last complete moment.
 func (o *owner) promote(ctx context.Context) error {
-	forgotten := !o.s.Origin.Planned && o.tryFence(ctx)
+	fenced, forgotten := true, false
+	if !o.s.Origin.Planned {
+		fenced, forgotten = o.tryFence(ctx)
+	}
 	if o.s.Target != 0 {
 		if err := o.rewind(ctx, o.s.At); err != nil {
 			return err
 		}
 	}
-	since, err := o.settle(ctx, 0)
+	since, err := o.n.backups.LaterThanAll(ctx)
 	if err != nil {
 		return err
 	}
 	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
 		s.Role, s.Moment, s.Work, s.Origin.Since = Primary, s.At, Work{}, since
+		s.Origin.Unfenced = !fenced && !forgotten
+		s.Timeline = s.Timeline.promoted(o.n.cfg.Cluster, s.Origin, forgotten)
 		if forgotten {
 			s.dropPartner()
 		}
@@ -280,7 +282,7 @@ func (o *owner) promote(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return adoptJobs(ctx, t, s.Origin, o.n.cfg.Cluster.String())
+		return adoptJobs(ctx, t, s.Origin, o.n.cfg.Cluster.String(), forgotten)
 	})
 	if err != nil {
 		return err
@@ -291,12 +293,12 @@ func (o *owner) promote(ctx context.Context) error {
 
 // tryFence fences the old primary if it answers. Otherwise it waits until a primary that stands still must ask before its next write.
 // A primary that has forgotten this standby stays as it is.
-func (o *owner) tryFence(ctx context.Context) (forgotten bool) {
+func (o *owner) tryFence(ctx context.Context) (fenced, forgotten bool) {
 	ctx, cancel := context.WithTimeout(ctx, askedAgeMax)
 	defer cancel()
 	c, addr, err := o.n.link.find(ctx, o.s.Addrs)
 	if err == nil && !c.CutOff && c.Cluster.SameFamily(o.s.Partner) && !o.n.isPartner(o.s, c) {
-		return true
+		return false, true
 	}
 	if err == nil {
 		_, err = peer.Call[hlc.Timestamp](ctx, o.n.link.send, addr, callFence, o.n.card())
@@ -304,7 +306,7 @@ func (o *owner) tryFence(ctx context.Context) (forgotten bool) {
 	if err != nil {
 		<-ctx.Done()
 	}
-	return false
+	return err == nil, false
 }
 
 func usedIDs(ctx context.Context, t catalog.Txn) (int64, error) {
@@ -313,19 +315,4 @@ func usedIDs(ctx context.Context, t catalog.Txn) (int64, error) {
 		return 0, err
 	}
 	return strconv.ParseInt(string(value), 10, 64)
-}
-
-// adoptJobs lets the nodes of a promoted cluster claim the jobs of the old primary. After a loss, subscriptions stay paused, because
-// their publishers will not send the lost changes again.
-func adoptJobs(ctx context.Context, t catalog.Txn, from Origin, cluster string) error {
-	return catalog.ScanAll(ctx, t, jobs, func(key, value []byte) error {
-		j, err := job.Decode(key, value)
-		if err != nil {
-			return err
-		}
-		if j.Node, j.Process = 0, 0; j.Cluster == from.Cluster && (from.Planned || j.Kind != job.Subscription) {
-			j.Cluster = cluster
-		}
-		return t.Put(ctx, key, j.Encode())
-	})
 }

@@ -34,7 +34,7 @@ func TestGate(t *testing.T) {
 	}
 	writes := []kv.Op{
 		{Kind: kv.OpPut, Key: row}, {Kind: kv.OpPutRows, Key: row}, {Kind: kv.OpDeleteRange, Key: row}, {Kind: kv.OpDelete, Key: jobs.Start},
-		{Kind: kv.OpIncrement, Key: sequence, Delta: 1, Ahead: 32}, {Kind: kv.OpIncrement, Key: sequence}, {Kind: kv.OpCompareAndPut, Key: slots.Start},
+		{Kind: kv.OpIncrement, Key: sequence, Delta: 1, Ahead: 32}, {Kind: kv.OpIncrement, Key: sequence}, {Kind: kv.OpCompareAndPut, Key: catalog.SystemKey(catalog.SysSlots)},
 		{Kind: kv.OpEndTxn, Key: row, End: &kv.EndTxn{Commit: true, SentAt: 1, Intents: intents}},
 	}
 	ctx, cancel := context.WithCancel(t.Context())

@@ -13,6 +13,9 @@
 // Each cluster keeps its role in one row (state.go). Each node follows this row (node.go), and refuses writes unless the role is
 // Primary (gate.go). Commands and calls of the other cluster only change the row (calls.go). The owner does the work (owner.go), so
 // another node continues if it dies.
+//
+// Slots, change feeds and backup schedules move with the role of the primary (readers.go). They read the changes from before a switch
+// from the former primary (history.go).
 package standby
 
 import (
@@ -64,6 +67,8 @@ type State struct {
 	Refusal string        `json:"refusal,omitempty"`
 	// Origin describes the last promotion of this cluster.
 	Origin Origin `json:"origin,omitzero"`
+	// Timeline says where the history is. A cluster that follows has that of its primary. Use Node.timeline to read it.
+	Timeline Timeline `json:"timeline,omitzero"`
 	// Copies counts the ends of the role Copying. Each one restarts the nodes.
 	Copies uint64 `json:"copies,omitempty"`
 	// UsedIDs is the highest value of the catalog's counter before rows were discarded.
@@ -97,6 +102,8 @@ type Origin struct {
 	At      hlc.Timestamp `json:"at"`
 	// Planned says that Cluster has acknowledged no write after Moment.
 	Planned bool `json:"planned"`
+	// Unfenced says that Cluster did not answer during a forced promotion, so it may still accept writes.
+	Unfenced bool `json:"unfenced,omitempty"`
 	// Since is the timestamp from which all snapshots are consistent.
 	Since hlc.Timestamp `json:"since"`
 }

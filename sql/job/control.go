@@ -90,12 +90,15 @@ func (r *Runner) put(ctx context.Context, txn catalog.Txn, protected hlc.Timesta
 	if err := txn.Put(ctx, key, j.Encode()); err != nil || j.Protected == protected {
 		return err
 	}
-	key, value := r.cfg.Protection("job/"+strconv.FormatUint(j.ID, 10), j.Protected)
+	key, value := r.cfg.Protection(j.ProtectionName(), j.Protected)
 	if j.Protected == 0 {
 		return txn.Delete(ctx, key)
 	}
 	return txn.Put(ctx, key, value)
 }
+
+// ProtectionName returns the name under which the job keeps the versions since State.Protected.
+func (j *Job) ProtectionName() string { return "job/" + strconv.FormatUint(j.ID, 10) }
 
 // Change lets fn modify an unfinished job in the transaction of coll. After the commit, the present Run of the job cannot save
 // anything. It is cancelled, and a new one begins if the job is still running. The caller checks privileges.
@@ -193,8 +196,18 @@ func (r *Runner) pauseForeign(j *Job) {
 	}
 }
 
-// Unfinished returns the jobs that have not ended, except for those of schema changes.
+// Unfinished returns the jobs that have not ended, except for those of schema changes. On a standby, it also omits the schedules and
+// change feeds of the primary, which would raise alarms as paused ones.
 func (r *Runner) Unfinished(ctx context.Context) ([]*Job, error) {
+	jobs, err := r.stored(ctx)
+	if r.cfg.Suspended() {
+		jobs = slices.DeleteFunc(jobs, func(j *Job) bool { return j.Kind == Schedule || j.Kind == Changefeed })
+	}
+	return jobs, err
+}
+
+// stored is like Unfinished, but omits no schedule or change feed.
+func (r *Runner) stored(ctx context.Context) ([]*Job, error) {
 	jobs, err := r.q.scan(ctx, unfinished)
 	jobs = slices.DeleteFunc(jobs, func(j *Job) bool { return j.Kind.SchemaChange() })
 	for _, j := range jobs {

@@ -208,7 +208,7 @@ func (r *Runner) Close() {
 
 // poll stops the tasks that have lost their jobs, and claims abandoned jobs. It returns the number of unfinished jobs.
 func (r *Runner) poll(ctx context.Context) (int, error) {
-	jobs, err := r.Unfinished(ctx)
+	jobs, err := r.stored(ctx)
 	if err != nil {
 		return 0, err
 	}

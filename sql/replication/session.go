@@ -147,7 +147,7 @@ const windowBytes = 8 << 20
 // streamConfig returns the configuration of a slot's stream, without its tables.
 func (s *Session) streamConfig(l *slot.Lease, from slot.LSN) logical.Config {
 	return logical.Config{
-		DB: s.cfg.Slots.DB, Catalog: s.cfg.Catalog,
+		DB: s.cfg.Slots.DB, History: s.cfg.Slots.History, Catalog: s.cfg.Catalog,
 		Database: s.cfg.Database, After: from.Snapshot(), Journal: l.Slot().Journal, WindowBytes: windowBytes,
 	}
 }

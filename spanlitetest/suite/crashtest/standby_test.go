@@ -1,6 +1,7 @@
 package crashtest
 
 import (
+	"errors"
 	"strings"
 	"testing"
 
@@ -16,7 +17,21 @@ func TestStandbyAdvice(t *testing.T) {
 	require.Contains(t, b.operate("standby", "follow", primary.listen), "stores its rows as plain text")
 	_, err = a.admin(primary, "node", "rebuild", "n1", "--store="+primary.store)
 	require.ErrorContains(t, err, "warning: the store is encrypted")
-	require.Contains(t, b.operate("standby", "promote"), "slots have not moved")
+	require.NotContains(t, b.operate("standby", "promote"), "warning")
+	a.eventually(patience, "the standby", func() error {
+		out, err := a.admin(primary, "standby", "status")
+		if err == nil && !strings.Contains(out, "standby") {
+			err = errors.New(out)
+		}
+		return err
+	})
+	b.nodes[0].kill()
+	_, err = a.admin(primary, "standby", "promote")
+	require.ErrorContains(t, err, "add --force")
+	require.NotContains(t, err.Error(), "--sql-addr")
+	out := a.operate("standby", "promote", "--force")
+	require.Contains(t, out, "it accepts writes")
+	require.Contains(t, out, "slots and change feeds cannot continue")
 }
 
 // TestRestartNeedsNoInit asks a node that waits for the rest of its cluster.

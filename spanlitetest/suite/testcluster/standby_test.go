@@ -45,6 +45,9 @@ type standbySite struct {
 	// gateway is the number of the gateway node, or 0. gatewayAway says that it has ended on purpose.
 	gateway     int
 	gatewayAway bool
+	// gatewayMoves lets the gateway node follow the primary. moved is the error with which it has last done so.
+	gatewayMoves atomic.Bool
+	moved        atomic.Pointer[error]
 }
 
 type siteNetwork struct {
@@ -75,6 +78,10 @@ func newStandbySite(t *testing.T, seed uint64, nodes int, port string) *standbyS
 			for i, addr := range cfg.Join {
 				cfg.Join[i] = strings.Replace(addr, server.DefaultListenPort, port, 1)
 			}
+			cfg.GatewayStays, cfg.HTTPAddr = cfg.Gateway && !s.gatewayMoves.Load(), cluster.HostName(node)+":7480"
+			if err := s.moved.Load(); err != nil && cfg.Gateway {
+				*cfg = cfg.AfterRestart(*err)
+			}
 			abroad := sync.OnceValue(func() *network.Host { return s.other.Load().Net.Host(fmt.Sprint("abroad", node)) })
 			s.abroad.Store(node, abroad)
 			cfg.Network = siteNetwork{cfg.Network, port, abroad}
@@ -83,6 +90,7 @@ func newStandbySite(t *testing.T, seed uint64, nodes int, port string) *standbyS
 			s.starting.Add(1)
 			defer s.starting.Add(-1)
 			assert.ErrorIs(t, err, server.ErrRestart)
+			s.noteMove(err)
 			assert.NoError(t, errors.Join(s.Stop(node), s.restart(node)))
 		},
 	})
@@ -420,9 +428,17 @@ func switchRoles(rng *rand.Rand, a, b *standbySite, crash bool) (_, _ *standbySi
 
 func (s *standbySite) restart(node int) error {
 	for {
-		if err := s.Restart(s.t.Context(), node); !errors.Is(err, server.ErrRestart) {
+		err := s.Restart(s.t.Context(), node)
+		if !errors.Is(err, server.ErrRestart) {
 			return err
 		}
+		s.noteMove(err)
+	}
+}
+
+func (s *standbySite) noteMove(err error) {
+	if (server.Config{}).AfterRestart(err).Join != nil {
+		s.moved.Store(&err)
 	}
 }
 
@@ -670,7 +686,7 @@ func TestStandbySessionState(t *testing.T) {
 	})
 }
 
-// TestStandbyEndsBackupChain tries to continue a backup over a time in which the cluster was a standby.
+// TestStandbyEndsBackupChain continues a backup over planned switches, and tries the same after a forced promotion.
 func TestStandbyEndsBackupChain(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		a, b := newStandbyPair(t, 2, 1, 1)
@@ -679,8 +695,12 @@ func TestStandbyEndsBackupChain(t *testing.T) {
 		require.NoError(t, b.follow(standby.FollowRequest{}))
 		switchRoles(rng, a, b, false)
 		switchRoles(rng, b, a, false)
-		a.refuses("55000", "BACKUP INTO LATEST IN '"+folder+"'")
-		a.run("defaultdb", "BACKUP INTO '"+folder+"'", "BACKUP INTO LATEST IN '"+folder+"'")
+		a.run("defaultdb", "BACKUP INTO LATEST IN '"+folder+"'")
+		_, err := b.admin(1).Promote(b.ctx(), true)
+		require.NoError(t, err)
+		b.refuses("22023", "BACKUP INTO LATEST IN '"+folder+"'")
+		folder = t.TempDir()
+		b.run("defaultdb", "BACKUP INTO '"+folder+"'", "BACKUP INTO LATEST IN '"+folder+"'")
 	})
 }
 

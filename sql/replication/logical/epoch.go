@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
 // epoch is the time between two changes of the catalog. It is immutable.
@@ -43,6 +44,14 @@ func (s *Stream) loadEpoch(ctx context.Context, ts hlc.Timestamp) (*epoch, error
 	snapshot, err := catalog.LoadSnapshot(ctx, catalog.PastTxn{Sender: s.sender, At: ts})
 	if err != nil {
 		return nil, err
+	}
+	// A switch to a standby turns a branch into an ordinary database. Its earlier rows then lack those that it has inherited.
+	if d, ok := snapshot.ByID(s.cfg.Database).(*catalog.Database); ok && d.Branch != nil {
+		if end := s.cfg.History.End(ts); end != hlc.Max {
+			e := sqlstate.New(sqlstate.ObjectNotInPrereqState, "the changes of a branch from before a switch to a standby are not available")
+			e.Cause = &kv.BeforeGCError{TS: ts, Threshold: end}
+			return nil, e
+		}
 	}
 	return s.newEpoch(ts, snapshot), nil
 }

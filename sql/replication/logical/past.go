@@ -14,7 +14,7 @@ import (
 
 // Scan calls fn for each row that a table has at ts. t must be the version of the table at this time. The row is like Row.New.
 // Scan waits for ranges that are unavailable.
-func Scan(ctx context.Context, db catalog.DB, t *catalog.Table, ts hlc.Timestamp, fn func(types.Row) error) error {
+func Scan(ctx context.Context, db kv.Sender, t *catalog.Table, ts hlc.Timestamp, fn func(types.Row) error) error {
 	var row types.Row
 	return scan(ctx, patientSender{db}, t, ts, func(key, value []byte) (err error) {
 		if row, err = load(ctx, catalog.PastTxn{Sender: patientSender{db}, At: ts}, row, t, key, value); err != nil {
@@ -32,7 +32,7 @@ func scan(ctx context.Context, sender kv.Sender, t *catalog.Table, ts hlc.Timest
 const unavailablePause = 100 * time.Millisecond
 
 // patientSender repeats a batch with one read until its ranges are available.
-type patientSender struct{ db catalog.DB }
+type patientSender struct{ db kv.Sender }
 
 func (s patientSender) Send(ctx context.Context, b *kv.Batch) error {
 	op, rows := b.Ops[0], kv.Rows{}

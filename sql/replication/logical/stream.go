@@ -29,6 +29,8 @@ const (
 type Config struct {
 	DB      catalog.DB
 	Catalog catalog.Source
+	// History reads the past. If it is nil, DB has all of it.
+	History changes.History
 	// Database has the tables of the stream.
 	Database catalog.ID
 	// After is the start. The stream has the transactions with later timestamps.
@@ -124,7 +126,10 @@ type Stream struct {
 // NewStream returns a stream. It reads nothing yet.
 func NewStream(cfg Config) *Stream {
 	cfg.WindowBytes = cmp.Or(cfg.WindowBytes, defaultWindowBytes)
-	return &Stream{cfg: cfg, sender: patientSender{cfg.DB}, resolved: cfg.After, length: windowMax}
+	if cfg.History == nil {
+		cfg.History = changes.Local{Sender: cfg.DB}
+	}
+	return &Stream{cfg: cfg, sender: patientSender{cfg.History}, resolved: cfg.After, length: windowMax}
 }
 
 // Resolved returns the timestamp up to which all transactions have been delivered.
@@ -148,6 +153,9 @@ func (s *Stream) readsJournal() bool {
 func (s *Stream) Next(ctx context.Context, h Handler, timeout time.Duration) (resolved hlc.Timestamp, err error) {
 	if s.epoch == nil {
 		return s.Read(ctx, s.resolved, h)
+	}
+	if end := s.cfg.History.End(s.resolved); end != hlc.Max {
+		return s.Read(ctx, end, h)
 	}
 	if s.resolved >= s.target {
 		target, err := s.awaitCommit(ctx, time.Now().Add(timeout))
@@ -199,7 +207,7 @@ func (s *Stream) Read(ctx context.Context, limit hlc.Timestamp, h Handler) (reso
 	if s.resolved < s.cfg.Journal {
 		limit = min(limit, s.cfg.Journal)
 	}
-	w, err := s.nextWindow(ctx, min(limit, s.resolved.Add(s.length)))
+	w, err := s.nextWindow(ctx, min(limit, s.resolved.Add(s.length), s.cfg.History.End(s.resolved)))
 	if err == nil {
 		err = w.deliver(ctx, h)
 	}

@@ -56,7 +56,7 @@ type Slot struct {
 	Plugin    string     `json:"plugin"`
 	Database  catalog.ID `json:"database"`
 	Temporary bool       `json:"temporary,omitempty"`
-	// Cluster identifies the cluster that has created the slot. A restored cluster has the row, but not the history.
+	// Cluster is Store.Cluster at the creation of the slot. After a forced promotion, a cluster has the row, but not the history.
 	Cluster uint64 `json:"cluster"`
 	// Created distinguishes the slot from earlier ones with the same name.
 	Created hlc.Timestamp `json:"created"`
@@ -147,6 +147,7 @@ func errActive(s *Slot) error {
 // LostError returns the error for a slot whose history is gone.
 func LostError(name string) error {
 	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot read from logical replication slot \"%s\"", name).
-		WithDetail("This slot has been invalidated because it fell behind by more than spanlite.max_slot_age, or was restored from a backup.").
+		WithDetail("This slot has been invalidated because it fell behind by more than spanlite.max_slot_age, or was restored from a backup. " +
+			"A forced promotion of a standby also invalidates it.").
 		WithHint("Drop the slot, create it again, and copy the tables again.")
 }

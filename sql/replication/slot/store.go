@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -28,8 +29,12 @@ const (
 // Store reads and writes the slots of the cluster. Its changes do not belong to the transaction of a session. It is immutable.
 type Store struct {
 	DB catalog.DB
-	// Cluster identifies the cluster.
-	Cluster uint64
+	// History has the changes that the slots read.
+	History changes.History
+	// Cluster identifies the history. A slot of another history is lost.
+	Cluster func() uint64
+	// Standby reports whether the cluster is not the primary. Its slots then belong to the other cluster, and List omits them.
+	Standby func() bool
 	// MaxAge returns how far a slot may fall behind.
 	MaxAge func() time.Duration
 }
@@ -37,7 +42,7 @@ type Store struct {
 // Create stores a slot with the name, plug-in and database of s at a position. A temporary slot has a lease for the session pid.
 // For other slots, the lease is nil.
 func (st *Store) Create(ctx context.Context, s Slot, at LSN, pid uint32) (*Lease, error) {
-	s.Cluster, s.Created, s.Progress = st.Cluster, st.DB.Now(), Progress{Confirmed: at, Needed: at}
+	s.Cluster, s.Created, s.Progress = st.Cluster(), st.DB.Now(), Progress{Confirmed: at, Needed: at}
 	if _, err := st.List(ctx); err != nil { // removes abandoned slots
 		return nil, err
 	}
@@ -104,6 +109,9 @@ func put(ctx context.Context, txn catalog.Txn, s *Slot) error {
 
 // List returns all slots, ordered by name. It first removes abandoned slots, and marks those that are lost.
 func (st *Store) List(ctx context.Context) (list []*Slot, err error) {
+	if st.Standby() {
+		return nil, nil
+	}
 	var all []*Slot
 	var abandoned []bool
 	err = st.DB.Run(ctx, func(ctx context.Context, txn catalog.Txn) (err error) {
@@ -148,7 +156,7 @@ func (st *Store) abandoned(ctx context.Context, txn catalog.Txn, s *Slot) (bool,
 
 // expired reports whether a slot's history is no longer protected.
 func (st *Store) expired(s *Slot) bool {
-	return s.Cluster != st.Cluster || st.DB.Now().Sub(s.Needed.Snapshot()) > st.MaxAge()
+	return s.Cluster != st.Cluster() || st.DB.Now().Sub(s.Needed.Snapshot()) > st.MaxAge()
 }
 
 // update replaces a slot by the result of change. nil stands for a slot that does not exist. update returns the new slot.

@@ -1,0 +1,88 @@
+package standby
+
+import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
+	"github.com/spanlite/spanlite/server/backupjob"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/job"
+)
+
+// Slots, change feeds and backup schedules are the readers of the history. A backup omits their rows, but a standby copies them. It also
+// copies their protections, so a former primary keeps its part of the history until all readers have passed it.
+
+var (
+	jobs           = catalog.SystemSpan(catalog.SysJobs)
+	jobProtections = protections("job/")
+	// readerRows has the rows of the readers, in key order.
+	readerRows = []keys.Span{jobProtections, protections("slot/"), jobs, catalog.SystemSpan(catalog.SysSlots)}
+)
+
+func protections(prefix string) keys.Span {
+	key, _ := liveness.LastingProtection(prefix, 0)
+	return keys.Span{Start: key, End: keys.PrefixEnd(key)}
+}
+
+// copied reports whether a standby gets the values of a key from its primary.
+func copied(key keys.Key) bool { return copiedRow(key, nil) }
+
+// copiedRow is like copied, but also excludes the jobs of single backups and restores. They end with the session that waits for them.
+func copiedRow(key keys.Key, value []byte) bool {
+	if jobs.Contains(key) {
+		j, err := job.Decode(key, value)
+		return err != nil || j.Kind != job.Backup && j.Kind != job.Restore
+	}
+	return backupjob.BelongsInBackup(key, value) || slices.ContainsFunc(readerRows, func(s keys.Span) bool { return s.Contains(key) })
+}
+
+// copyReaders writes the rows that the readers have at a timestamp.
+func (w *writer) copyReaders(ctx context.Context, from kv.Sender, at hlc.Timestamp) error {
+	for _, span := range readerRows {
+		if err := w.flush(ctx); err != nil {
+			return err
+		}
+		err := catalog.ScanAll(ctx, catalog.PastTxn{Sender: from, At: at}, span, func(key, value []byte) error { return w.set(ctx, key, value) })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adoptJobs lets the nodes of a promoted cluster claim the jobs of the old primary. After a loss, subscriptions stay paused, because
+// their publishers will not send the lost changes again. A primary that has forgotten this standby keeps its schedules and change feeds.
+func adoptJobs(ctx context.Context, t catalog.Txn, from Origin, cluster string, forgotten bool) error {
+	needed := map[string]bool{}
+	err := catalog.ScanAll(ctx, t, jobs, func(key, value []byte) error {
+		j, err := job.Decode(key, value)
+		if err != nil {
+			return err
+		}
+		if forgotten && (j.Kind == job.Schedule || j.Kind == job.Changefeed) {
+			return t.Delete(ctx, key)
+		}
+		protection, _ := liveness.LastingProtection(j.ProtectionName(), 0)
+		needed[string(protection)] = true
+		// A schedule keeps the ID that its cluster had before a recovery.
+		ran := j.Cluster == from.Cluster || j.Kind == job.Schedule && storage.SameFamily(j.Cluster, from.Cluster)
+		if j.Node, j.Process = 0, 0; ran && (from.Planned || j.Kind != job.Subscription) {
+			j.Cluster = cluster
+		}
+		return t.Put(ctx, key, j.Encode())
+	})
+	if err != nil {
+		return err
+	}
+	return catalog.ScanAll(ctx, t, jobProtections, func(key, _ []byte) error {
+		if needed[string(key)] {
+			return nil
+		}
+		return t.Delete(ctx, key)
+	})
+}
