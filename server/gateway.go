@@ -141,8 +141,8 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	}
 	g.schemaLocks.Serve()
 	p.spawn(g.sql.KeepJournals)
+	g.standby.Serve(catalogDB, g.catalog) // the calls of backups need it
 	g.registerCalls(d)
-	g.standby.Serve(catalogDB, g.catalog)
 	p.upper.gateway.Store(g)
 	c.net.service.ServeExchanges(g.sql.ServeExchange)
 	g.serveJobs()

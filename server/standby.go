@@ -28,10 +28,23 @@ func (g *gateway) openStandby(ctx context.Context, wire *pgwire.Server) (*standb
 	return openWithRetry(ctx, standby.Open, standby.Config{
 		Cluster: c.identity.Cluster, Clock: c.clock, Sender: c.dist, Peers: c.peers, Service: c.net.service, Dialer: c.net.stranger,
 		Format: c.disk.engine.Format, Live: c.seemsLive, CutOff: c.cutOff, Users: g.catalogUsers, CopyKeys: g.copySecretKeys,
-		Disconnect: wire.Disconnect, Restart: func() { p.end(ErrRestart) }, Log: p.log, Gateway: p.cfg.Gateway,
+		Disconnect: wire.Disconnect, Restart: c.restartAsStandby, Log: p.log, Gateway: p.cfg.Gateway,
 		Encrypted: p.folder.encrypted != nil, Move: move,
 		Audit: func(action string, subject any) { auditAction(g.audit, action, subject) },
 	})
+}
+
+// restartDrainMax limits the transfer of leases before the restart of a new standby's node. The remaining leases expire.
+const restartDrainMax = 2 * time.Second
+
+// restartAsStandby implements standby.Config.Restart.
+func (c *cluster) restartAsStandby(ctx context.Context) {
+	if g := c.proc.upper.gateway.Load(); g != nil && c.sharesData() && !g.catalog.Site().Copying { // otherwise all nodes restart now
+		ctx, cancel := context.WithTimeout(ctx, restartDrainMax)
+		defer cancel()
+		_ = c.store.Drain(ctx)
+	}
+	c.proc.end(ErrRestart)
 }
 
 // moveError is the ErrRestart of a gateway node that must join another cluster.

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,8 +64,10 @@ type Config struct {
 	Users func(context.Context) ([]keys.NodeID, error)
 	// CopyKeys gives this cluster the keys for secrets of the node at an address.
 	CopyKeys func(ctx context.Context, send peer.Transport[string], addr string) error
-	// Disconnect closes the connections of all clients. Restart asks for a restart of the node.
-	Disconnect, Restart func()
+	// Disconnect closes the connections of all clients.
+	Disconnect func()
+	// Restart gives the leases of the node away, and asks for its restart.
+	Restart func(context.Context)
 	// Move asks for a restart as a gateway node of the cluster at some addresses. It is nil unless the node follows the primary.
 	Move func(addrs []string)
 	// Audit records a command.
@@ -130,6 +133,7 @@ func (n *Node) Serve(db catalog.DB, source *lease.Source) {
 		return nil
 	})
 	n.repeat(ctx, roundPause, func(s *State) bool { return s.Role.Follows() && s.Copies == n.copies && !n.cfg.Gateway }, (&owner{n: n}).maybeWork)
+	n.repeat(ctx, roundPause, func(s *State) bool { return s.Copies != n.copies }, n.restartInTurn)
 	n.repeat(ctx, roundPause, func(s *State) bool { return s.Partner != "" && n.cfg.Move != nil }, n.maybeMove)
 }
 
@@ -210,9 +214,10 @@ func (n *Node) writable(s *State) bool {
 // Site returns what the sessions of this node may do.
 func (n *Node) Site() lease.Site {
 	s := n.state.Load()
-	site := lease.Site{ReadOnly: !n.writable(s), Copying: s.Role == Copying || s.Copies != n.copies, Moment: s.Origin.Moment, Since: s.Origin.Since}
+	site := lease.Site{ReadOnly: !n.writable(s), Moment: s.Origin.Moment, Since: s.Origin.Since}
+	site.Copying = s.Role == Copying && s.Base == 0 || s.Copies != n.copies
 	if s.Role.Follows() {
-		site.At, site.Moment = s.At, s.Moment
+		site.At, site.Moment = s.At, cmp.Or(s.Base, s.Moment)
 	}
 	return site
 }
@@ -240,7 +245,7 @@ func (n *Node) adopt(ctx context.Context) error {
 		return context.Cause(ctx)
 	}
 	was, site := *n.catalog.Site(), n.Site()
-	if site != was {
+	if site != was && !n.servesOldRows(n.state.Load()) {
 		if err := n.catalog.SetSite(ctx, site); err != nil {
 			return err
 		}
@@ -248,9 +253,6 @@ func (n *Node) adopt(ctx context.Context) error {
 	if site.ReadOnly && !was.ReadOnly {
 		_ = kv.Sleep(ctx, commitGrace)
 		n.cfg.Disconnect()
-	}
-	if n.state.Load().Copies != n.copies {
-		n.cfg.Restart()
 	}
 	return nil
 }

@@ -181,7 +181,7 @@ func (o *owner) begin(ctx context.Context) error {
 	}
 	err = o.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
 		s.Role, s.Work, s.Copies, s.Deadline = Standby, Work{At: at}, s.Copies+1, 0
-		s.Timeline = r.card.Timeline
+		s.Timeline, s.Owner = r.card.Timeline, 0 // the first node that has restarted continues
 		return dropPins(ctx, t)
 	})
 	if err == nil {
@@ -282,7 +282,7 @@ func (o *owner) promote(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return adoptJobs(ctx, t, s.Origin, o.n.cfg.Cluster.String(), forgotten)
+		return adoptReaders(ctx, t, s.Origin, o.n.cfg.Cluster.String(), forgotten)
 	})
 	if err != nil {
 		return err

@@ -18,10 +18,11 @@ import (
 // copies their protections, so a former primary keeps its part of the history until all readers have passed it.
 
 var (
-	jobs           = catalog.SystemSpan(catalog.SysJobs)
-	jobProtections = protections("job/")
+	jobs            = catalog.SystemSpan(catalog.SysJobs)
+	jobProtections  = protections("job/")
+	slotProtections = protections("slot/")
 	// readerRows has the rows of the readers, in key order.
-	readerRows = []keys.Span{jobProtections, protections("slot/"), jobs, catalog.SystemSpan(catalog.SysSlots)}
+	readerRows = []keys.Span{jobProtections, slotProtections, jobs, catalog.SystemSpan(catalog.SysSlots)}
 )
 
 func protections(prefix string) keys.Span {
@@ -55,9 +56,9 @@ func (w *writer) copyReaders(ctx context.Context, from kv.Sender, at hlc.Timesta
 	return nil
 }
 
-// adoptJobs lets the nodes of a promoted cluster claim the jobs of the old primary. After a loss, subscriptions stay paused, because
+// adoptReaders lets the nodes of a promoted cluster claim the jobs of the old primary. After a loss, subscriptions stay paused, because
 // their publishers will not send the lost changes again. A primary that has forgotten this standby keeps its schedules and change feeds.
-func adoptJobs(ctx context.Context, t catalog.Txn, from Origin, cluster string, forgotten bool) error {
+func adoptReaders(ctx context.Context, t catalog.Txn, from Origin, cluster string, forgotten bool) error {
 	needed := map[string]bool{}
 	err := catalog.ScanAll(ctx, t, jobs, func(key, value []byte) error {
 		j, err := job.Decode(key, value)
@@ -76,13 +77,17 @@ func adoptJobs(ctx context.Context, t catalog.Txn, from Origin, cluster string, 
 		}
 		return t.Put(ctx, key, j.Encode())
 	})
-	if err != nil {
-		return err
-	}
-	return catalog.ScanAll(ctx, t, jobProtections, func(key, _ []byte) error {
+	release := func(key, _ []byte) error {
 		if needed[string(key)] {
 			return nil
 		}
 		return t.Delete(ctx, key)
-	})
+	}
+	if err == nil && !from.Planned { // all slots are lost
+		err = catalog.ScanAll(ctx, t, slotProtections, release)
+	}
+	if err != nil {
+		return err
+	}
+	return catalog.ScanAll(ctx, t, jobProtections, release)
 }

@@ -83,7 +83,8 @@ type State struct {
 
 // Work is the progress of a cluster that follows.
 type Work struct {
-	// Invariant: the rows of a Standby at At are those of the primary at Moment. While Copying, At only provides a catalog for log-ins.
+	// Invariant: the rows of a Standby at At are those of the primary at Moment. While Copying, At has the cluster's own last rows.
+	// They are served during a rewind. During a full copy, they only provide a catalog for log-ins.
 	At hlc.Timestamp `json:"at,omitempty"`
 	// Target is the latest timestamp of the primary from which rows may have been written.
 	Target hlc.Timestamp `json:"target,omitempty"`

@@ -294,3 +294,29 @@ func TestGatewayFollowsSwitch(t *testing.T) {
 		writes(b)
 	})
 }
+
+// TestFormerPrimaryKeepsServing reads from the old primary during a switch. At each time, at least one of its nodes must answer promptly.
+func TestFormerPrimaryKeepsServing(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 3, 1)
+		a.run("defaultdb", "CREATE TABLE t AS SELECT 1")
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		_, err := b.admin(1).Promote(b.ctx(), false)
+		require.NoError(t, err)
+		b.run("defaultdb", "INSERT INTO t VALUES (2)")
+		began := time.Now()
+		for served, current := began, 0; current < 3; _ = kv.Sleep(t.Context(), 20*time.Millisecond) {
+			current = 0
+			for node := 1; node <= 3; node++ {
+				ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+				if lines, err := a.try(ctx, node, "defaultdb", "TABLE t"); err == nil {
+					served, current = time.Now(), current+len(lines)-1
+				}
+				cancel()
+			}
+			require.Less(t, time.Since(served), 500*time.Millisecond)
+			require.Less(t, time.Since(began), 15*time.Second)
+		}
+		a.catchUp()
+	})
+}
