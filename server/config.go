@@ -132,6 +132,11 @@ type Parts struct {
 	Buckets objectstore.Buckets
 	// Tracer is otlp.New. Only a node with an OTLPEndpoint needs it.
 	Tracer func(context.Context, tracing.Config) (tracing.Tracer, error)
+	Logins Logins
+}
+
+// Logins are the optional methods of authentication.
+type Logins struct {
 	// LDAP is an ldap.Client, and OpenID the result of openid.New. Without them, the access rules of these methods refuse all clients.
 	LDAP   login.LDAP
 	OpenID login.OpenID

@@ -32,6 +32,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/remote"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -116,11 +117,10 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
 		BeforeCommit: p.cfg.BeforeCommit, Network: network,
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
-		History: g.standby.History(catalogDB),
-		ClusterID: func() uint64 {
+		History: slot.History{History: g.standby.History(catalogDB), ID: func() uint64 {
 			id := g.standby.TimelineID()
 			return binary.BigEndian.Uint64(id[:]) >> 1 // some clients read it as a signed number
-		},
+		}},
 	})
 	g.sql.Observer().IndexSizes = func(add func(table, index uint32, bytes int64)) {
 		for _, r := range c.store.Infos() {
@@ -137,7 +137,8 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.backups.Restored = g.sql.Host().Queries.Analyst.Counted
 	g.openMetrics(t, d.admin.wire)
 	g.auth = &login.Authenticator{
-		Clock: c.clock, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil, LDAP: p.cfg.LDAP, OpenID: p.cfg.OpenID,
+		Clock: c.clock, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil,
+		LDAP: p.cfg.Logins.LDAP, OpenID: p.cfg.Logins.OpenID,
 	}
 	g.schemaLocks.Serve()
 	p.spawn(g.sql.KeepJournals)

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -60,10 +59,8 @@ type Config struct {
 	AwaitSerializable func(ctx context.Context, database catalog.ID) error
 	// Changefeeds plans change feeds.
 	Changefeeds utility.Changefeeds
-	// ClusterID distinguishes the cluster from all others, including those that were restored from its backups. A planned switch to a
-	// standby keeps it. History has the changes that slots read.
-	ClusterID func() uint64
-	History   changes.History
+	// History has the changes that slots read.
+	History slot.History
 	// Scans runs scans on the leaseholders. This node also uses it for queries that read several ranges.
 	Scans *scan.RemoteScans
 	// Temp is the disk space for sorts and hash tables that do not fit in memory.
@@ -170,7 +167,7 @@ func NewServer(cfg Config) *Server {
 		DB: cfg.DB, Logger: cfg.Logger, WakeOthers: cfg.Cluster.WakeListeners, Subscribe: cfg.Cluster.SubscribeListeners,
 	})
 	srv.slots = &slot.Store{
-		DB: srv.node.CatalogDB(), History: cfg.History, Cluster: cfg.ClusterID, Standby: func() bool { return cfg.Catalog.Site().ReadOnly },
+		DB: srv.node.CatalogDB(), History: cfg.History, Standby: func() bool { return cfg.Catalog.Site().ReadOnly },
 		MaxAge: func() time.Duration {
 			return settings.Age(settings.MaxSlotAge, srv.node.SystemSetting(settings.MaxSlotAge))
 		},

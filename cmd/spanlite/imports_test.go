@@ -194,7 +194,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"sql/utility", "sql/catalog sql/catalog/stats sql/catalog/stats/analyst sql/exec sql/exec/write sql/job sql/observe sql/plan/bind sql/query sql/schemachange/change sql/schemachange/clone sql/session sql/sqlstate sql/syntax/ast sql/syntax/parser sql/types sql/utility/copyfmt sql/types/charset sql/settings"},
 	{"sql/replication/walsender", "kv sql/catalog sql/expr sql/plan/bind sql/query sql/replication sql/replication/journal sql/replication/slot sql/session sql/sqlstate sql/types txn"},
 	{"sql/host", "kv sql/advisory sql/catalog sql/catalog/sequence sql/catalog/stats sql/catalog/system sql/exec/run sql/expr sql/expr/sysfunc sql/extension/control sql/job sql/notify sql/observe sql/plan/bind sql/query sql/replication sql/replication/slot sql/replication/subscription sql/secret sql/session sql/session/access sql/settings sql/sqlstate sql/types sql/utility txn"},
-	{"sql", "kv kv/changes sql/... sql/guard txn txn/temporary"},
+	{"sql", "kv sql/... sql/guard txn txn/temporary"},
 
 	{"pgwire/client", ""},
 	{"pgwire", "sql sql/observe/audit sql/guard sql/settings sql/sqlstate sql/types sql/session sql/types/charset"},

@@ -47,7 +47,7 @@ func rootsIn(t *testing.T, dir string) *x509.CertPool {
 func loginNode(t *testing.T) *victim {
 	v := newVictim(t, func(cfg *server.Config) {
 		roots := rootsIn(t, cfg.CertsDir)
-		cfg.LDAP, cfg.OpenID = ldap.Client{Roots: roots}, openid.New(roots)
+		cfg.Logins.LDAP, cfg.Logins.OpenID = ldap.Client{Roots: roots}, openid.New(roots)
 	})
 	v.ctx = t.Context()
 	return v

@@ -11,5 +11,5 @@ import (
 
 // allParts returns the optional parts of a node. The command has all of them.
 func allParts() server.Parts {
-	return server.Parts{Console: console.Routes, Buckets: s3.Open, Tracer: otlp.New, LDAP: ldap.Client{}, OpenID: openid.New(nil)}
+	return server.Parts{Console: console.Routes, Buckets: s3.Open, Tracer: otlp.New, Logins: server.Logins{LDAP: ldap.Client{}, OpenID: openid.New(nil)}}
 }

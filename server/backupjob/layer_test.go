@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -24,7 +25,8 @@ func newService(t *testing.T) *Service {
 	require.NoError(t, db.Run(t.Context(), func(ctx context.Context, txn catalog.Txn) error {
 		return txn.Put(ctx, keys.TablePrefix(nil, keys.FirstUserTable), []byte("row"))
 	}))
-	return &Service{Clock: hlc.NewClock(hlc.WallSource, 0), Sender: db, History: changes.Local{Sender: db}, DB: db}
+	cluster := func() storage.ClusterID { return storage.ClusterID{1} }
+	return &Service{Cluster: cluster, Clock: hlc.NewClock(hlc.WallSource, 0), Sender: db, History: changes.Local{Sender: db}, DB: db}
 }
 
 // TestExportNeedsSameFolder checks that a node does not write to a copy of the folder, or to a new one at the same path.

@@ -56,7 +56,7 @@ type Slot struct {
 	Plugin    string     `json:"plugin"`
 	Database  catalog.ID `json:"database"`
 	Temporary bool       `json:"temporary,omitempty"`
-	// Cluster is Store.Cluster at the creation of the slot. After a forced promotion, a cluster has the row, but not the history.
+	// Cluster is History.ID at the creation of the slot. After a forced promotion, a cluster has the row, but not the history.
 	Cluster uint64 `json:"cluster"`
 	// Created distinguishes the slot from earlier ones with the same name.
 	Created hlc.Timestamp `json:"created"`

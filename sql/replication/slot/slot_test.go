@@ -29,7 +29,7 @@ const database = catalog.DatabaseDefault
 
 func newStore(t *testing.T) *Store {
 	st := &Store{DB: testDB{catalogtest.New(1)}, MaxAge: func() time.Duration { return time.Hour }}
-	st.Cluster, st.Standby = func() uint64 { return 1 }, func() bool { return false }
+	st.History.ID, st.Standby = func() uint64 { return 1 }, func() bool { return false }
 	require.NoError(t, st.DB.Run(t.Context(), func(ctx context.Context, txn catalog.Txn) error {
 		return txn.Put(ctx, catalog.DescriptorKey(database), []byte{1})
 	}))
@@ -91,7 +91,7 @@ func TestAbandonedAndLost(t *testing.T) {
 		l.die()
 		time.Sleep(time.Minute)
 		require.Equal(t, "durable lost=false;", states())
-		st.Cluster = func() uint64 { return 2 } // as after a restore
+		st.History.ID = func() uint64 { return 2 } // as after a restore
 		require.Equal(t, "durable lost=true;", states())
 	})
 }

@@ -26,13 +26,17 @@ const (
 	pollInterval = 50 * time.Millisecond
 )
 
+// History has the changes that slots read.
+type History struct {
+	changes.History
+	// ID distinguishes the history from all others. A planned switch to a standby keeps it. A slot of another history is lost.
+	ID func() uint64
+}
+
 // Store reads and writes the slots of the cluster. Its changes do not belong to the transaction of a session. It is immutable.
 type Store struct {
-	DB catalog.DB
-	// History has the changes that the slots read.
-	History changes.History
-	// Cluster identifies the history. A slot of another history is lost.
-	Cluster func() uint64
+	DB      catalog.DB
+	History History
 	// Standby reports whether the cluster is not the primary. Its slots then belong to the other cluster, and List omits them.
 	Standby func() bool
 	// MaxAge returns how far a slot may fall behind.
@@ -42,7 +46,7 @@ type Store struct {
 // Create stores a slot with the name, plug-in and database of s at a position. A temporary slot has a lease for the session pid.
 // For other slots, the lease is nil.
 func (st *Store) Create(ctx context.Context, s Slot, at LSN, pid uint32) (*Lease, error) {
-	s.Cluster, s.Created, s.Progress = st.Cluster(), st.DB.Now(), Progress{Confirmed: at, Needed: at}
+	s.Cluster, s.Created, s.Progress = st.History.ID(), st.DB.Now(), Progress{Confirmed: at, Needed: at}
 	if _, err := st.List(ctx); err != nil { // removes abandoned slots
 		return nil, err
 	}
@@ -156,7 +160,7 @@ func (st *Store) abandoned(ctx context.Context, txn catalog.Txn, s *Slot) (bool,
 
 // expired reports whether a slot's history is no longer protected.
 func (st *Store) expired(s *Slot) bool {
-	return s.Cluster != st.Cluster() || st.DB.Now().Sub(s.Needed.Snapshot()) > st.MaxAge()
+	return s.Cluster != st.History.ID() || st.DB.Now().Sub(s.Needed.Snapshot()) > st.MaxAge()
 }
 
 // update replaces a slot by the result of change. nil stands for a slot that does not exist. update returns the new slot.

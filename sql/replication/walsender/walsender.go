@@ -118,7 +118,7 @@ func (w *Sender) identifySystem() error {
 	columns := textColumns("systemid", "timeline", "xlogpos", "dbname")
 	columns[1].Type = types.Int4
 	return w.state.Client.SendRows(columns, nil, []types.Row{{
-		types.NewString(strconv.FormatUint(w.store.Cluster(), 10)), types.NewInt(1),
+		types.NewString(strconv.FormatUint(w.store.History.ID(), 10)), types.NewInt(1),
 		types.NewString(slot.After(now).String()), types.NewString(w.state.Args.Database),
 	}})
 }
