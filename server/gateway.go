@@ -32,6 +32,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/remote"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/search/lexicon"
@@ -97,9 +98,9 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	})
 	g.jobs = g.newJobRunner()
 	g.backups = backupjob.Service{
-		Cluster: c.identity.Cluster.String(), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
+		Cluster: g.standby.TimelineID, History: g.standby.History(c.dist), Release: release, Format: c.disk.engine.Format, Clock: c.clock, Sender: c.dist, DB: catalogDB, Peers: c.peers,
 		Ranges: c.backupRanges, Jobs: g.jobs, Schema: g.schema.Node, Rehearse: rehearse, Buckets: p.cfg.Buckets, Log: p.log,
-		Recovered: c.identity.Cluster.SameFamily, PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
+		PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
 		Omitted: g.omittedFromBackups, DiskFull: c.diskFull,
 	}
 	network := remote.Network{Leaseholder: c.dist.Leaseholder}
@@ -116,7 +117,10 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
 		BeforeCommit: p.cfg.BeforeCommit, Network: network,
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
-		ClusterID: binary.BigEndian.Uint64(c.identity.Cluster[:]) >> 1, // some clients read it as a signed number
+		History: slot.History{History: g.standby.History(catalogDB), ID: func() uint64 {
+			id := g.standby.TimelineID()
+			return binary.BigEndian.Uint64(id[:]) >> 1 // some clients read it as a signed number
+		}},
 	})
 	g.sql.Observer().IndexSizes = func(add func(table, index uint32, bytes int64)) {
 		for _, r := range c.store.Infos() {
@@ -133,12 +137,13 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 	g.backups.Restored = g.sql.Host().Queries.Analyst.Counted
 	g.openMetrics(t, d.admin.wire)
 	g.auth = &login.Authenticator{
-		Clock: c.clock, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil, LDAP: p.cfg.LDAP, OpenID: p.cfg.OpenID,
+		Clock: c.clock, Catalog: g.catalog, Secrets: g.secrets, Log: p.log, Insecure: p.certs == nil,
+		LDAP: p.cfg.Logins.LDAP, OpenID: p.cfg.Logins.OpenID,
 	}
 	g.schemaLocks.Serve()
 	p.spawn(g.sql.KeepJournals)
+	g.standby.Serve(catalogDB, g.catalog) // the calls of backups need it
 	g.registerCalls(d)
-	g.standby.Serve(catalogDB, g.catalog)
 	p.upper.gateway.Store(g)
 	c.net.service.ServeExchanges(g.sql.ServeExchange)
 	g.serveJobs()
