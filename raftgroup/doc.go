@@ -13,7 +13,7 @@
 //	       between turns: sync, shared with every other group; acknowledgements and
 //	       votes wait for it, nothing else does
 //	 Host: all groups of a store, a few workers, the ticker of groups that are awake,
-//	       log truncation, snapshots; owns logstore.Log and storeliveness.Manager
+//	       log truncation, snapshots; owns logstore.Log, storeliveness.Manager and health.Monitor
 //
 // A goroutine that has work for a group puts it into the mailbox. If no other goroutine is processing the group, a
 // proposer takes the turn itself, and all others leave it to a worker. So a group with one replica commits on the

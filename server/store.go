@@ -243,6 +243,6 @@ func isEssentialKey(k keys.Key) bool {
 
 // A store's promise of support lasts for supportDuration, and is renewed after supportInterval. Package timesync relies on both.
 const (
-	supportDuration = 1200 * time.Millisecond
+	supportDuration = 1100 * time.Millisecond
 	supportInterval = 200 * time.Millisecond
 )

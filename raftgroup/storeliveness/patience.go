@@ -39,11 +39,13 @@ func (p *peak) get(now int64) time.Duration {
 }
 
 // lateness returns by how much an event at the time now is late, if it is due every Config.Interval and last happened at before.
+// It ignores a delay that patience could not have covered. Such a pause would only slow down the next fail-over.
 func (m *Manager) lateness(before, now int64) time.Duration {
-	if before == 0 || m.cfg.Interval == 0 {
+	gap := time.Duration(now-before) * time.Microsecond
+	if before == 0 || m.cfg.Interval == 0 || gap > 2*m.cfg.Duration {
 		return 0
 	}
-	return max(0, time.Duration(now-before)*time.Microsecond-m.cfg.Interval)
+	return max(0, gap-m.cfg.Interval)
 }
 
 // noteArrivalLocked records a heartbeat. A silence that has ended the support does not count as a delay, because a partition of the
@@ -60,7 +62,7 @@ func (m *Manager) noteArrivalLocked(p *peerState, msg *Message) {
 }
 
 // patienceLocked returns for how long this store keeps an expired promise, because heartbeats have recently been late. A
-// short partition also makes them late, so the limit keeps the failover in the next partition below three seconds.
+// short partition also makes them late, so the limit keeps the failover in the next partition below 2.5 seconds.
 func (m *Manager) patienceLocked(p *peerState) time.Duration {
 	if p.disconnected || !p.asks {
 		return 0

@@ -61,6 +61,19 @@ func TestPatienceEnds(t *testing.T) {
 	require.True(t, other.Silent(1))
 }
 
+// TestLongPauseCausesNoPatience checks that the fail-over after a long pause is as fast as the first.
+func TestLongPauseCausesNoPatience(t *testing.T) {
+	w := newWorld(2)
+	w.start(t, 1, duration)
+	other := w.start(t, 2, duration)
+	for range 2 {
+		w.run(3 * duration)
+		w.starve(6 * duration / 5)
+		require.True(t, other.Silent(1))
+		w.starve(2 * duration)
+	}
+}
+
 func TestReportRoundTrip(t *testing.T) {
 	report := health.Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond, Backlog: time.Minute, Suspects: []keys.StoreID{2, 5}}
 	sent := Message{Kind: Impaired, Sent: 7, Report: &report, Payload: []byte("x")}

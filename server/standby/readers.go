@@ -74,6 +74,8 @@ func adoptReaders(ctx context.Context, t catalog.Txn, from Origin, cluster strin
 		ran := j.Cluster == from.Cluster || j.Kind == job.Schedule && storage.SameFamily(j.Cluster, from.Cluster)
 		if j.Node, j.Process = 0, 0; ran && (from.Planned || j.Kind != job.Subscription) {
 			j.Cluster = cluster
+		} else if ran {
+			j.Cluster = "" // otherwise it would run again after a switch back
 		}
 		return t.Put(ctx, key, j.Encode())
 	})

@@ -7,7 +7,8 @@
 //	                           power cuts, steps of wall clocks, drift, pauses, migrations,
 //	                           stalled disks, slow links, lease moves, splits, merges,
 //	                           replica moves, decommissions, drains, upgrades,
-//	                           placement policies, hot spots that split ranges;
+//	                           placement policies, hot spots that split ranges,
+//	                           sick nodes: pauses, delay, loss and little bandwidth;
 //	                           in TestIdentity: copied and earlier disks, new addresses
 //
 //	             ──> clients   of ten workloads, at one isolation level
@@ -44,6 +45,11 @@
 // timekeeper. Clients can notice this only if a commit is faster. So half of the seeds have one distant node and a near quorum
 // (Config.Distance), with different delays in the two directions. The monotonic clocks drift in all runs.
 //
+// # Sick nodes
+//
+// A slow node breaks no guarantee, so no history shows its harm. TestSickNode has two other checkers. One bounds the latency of the
+// clients of healthy nodes. The other requires that /health and the doctor name the node with the planted fault, and no other.
+//
 // # The seed
 //
 // A failure prints the command that repeats the run. Under make sim, the seed determines the whole course, including the order of
@@ -76,7 +82,7 @@
 //	ignore-intents                                     incompatible order
 //	ignore-uncertainty, whole-lease                    stale read
 //	narrow-interval, skip-wait                         stale read, G-realtime
-//	skip-snapshot-wait                                 future read
+//	skip-snapshot-wait, hide-snapshots                 future read
 //	ignore-term                                        lost write
 //	forget-closed, ignore-closed                       a stale read that cannot be repeated
 //	forget-replicas                                    lost redundancy

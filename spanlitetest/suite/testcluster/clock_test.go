@@ -232,6 +232,7 @@ func TestWaitsInRegions(t *testing.T) {
 		conforming(t, connect(t, c, 1))
 		time.Sleep(time.Minute)
 		separate(c, func(from, to int) time.Duration { return time.Duration((from/4)^(to/4)) * trip / 2 })
+		time.Sleep(12 * time.Second) // the timekeeper adapts the waits in two steps
 		var trips [][]int
 		for node, region := range map[int]string{2: "eu", 5: "us"} {
 			s := connect(t, c, node)
