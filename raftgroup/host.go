@@ -42,9 +42,9 @@ type Host struct {
 	inflight budget
 	// inbox is the size of the messages in all mailboxes, in bytes.
 	inbox atomic.Int64
-	// syncs has the syncs of the log since the last heartbeat.
-	syncs    meter
-	throttle throttle
+	// syncs has the syncs of the log since the last heartbeat, and lateBeats the delay of its timer.
+	syncs, lateBeats meter
+	throttle         throttle
 
 	sends, receives chan struct{}
 	nextSnapshot    atomic.Uint64
@@ -213,10 +213,12 @@ func (h *Host) keepAlive() {
 		if !h.cfg.Clock.Alone() {
 			interval -= interval / 16
 		}
-		next := tick.After(interval)
+		wait := tick.Until(interval)
+		due, next := time.Now().Add(wait), time.After(wait)
 		h.liveness.Beat()
 		select {
 		case <-next:
+			h.lateBeats.note(time.Since(due))
 		case <-h.closing:
 			return
 		}

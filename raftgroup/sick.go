@@ -28,7 +28,8 @@ func (h *Host) sick(id StoreID) bool { return h.health.Verdict(id).State == heal
 // completeReport implements storeliveness.Config.Report.
 func (h *Host) completeReport(r *health.Report) {
 	mean, _ := h.syncs.take()
-	r.DiskDelay, r.Backlog = max(mean, h.log.Syncing()), h.cfg.Backlog()
+	late, _ := h.lateBeats.take() // a throttled process is late with each heartbeat, so their intervals do not show it
+	r.DiskDelay, r.Pause, r.Backlog = max(mean, h.log.Syncing()), max(r.Pause, late), h.cfg.Backlog()
 	for _, id := range h.health.Advance(h.elapsed(), r) {
 		if f := h.cfg.Events.HealthChanged; f != nil {
 			f(id, h.health.Verdict(id))

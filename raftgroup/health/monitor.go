@@ -227,7 +227,7 @@ func (m *Monitor) verdictLocked(id keys.StoreID) Verdict {
 	}
 	v := Verdict{State: p.state, For: m.now - p.since, Delay: p.slowest.total(), DiskDelay: p.slowest.disk, Pause: p.pause}
 	if id == m.self { // a store does not measure its own answers
-		v.Delay, v.DiskDelay, v.Pause = p.previous.diskDelay, p.previous.diskDelay, p.report.Pause
+		v.Delay, v.DiskDelay, v.Pause = p.previous.diskDelay, p.previous.diskDelay, max(p.present.pause, p.previous.pause)
 	}
 	if p.state == Recovering {
 		v.Left = p.probation - v.For

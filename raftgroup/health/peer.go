@@ -46,8 +46,8 @@ type peer struct {
 type measures struct {
 	answers    int
 	roundTrips time.Duration // their sum
-	// diskDelay and backlog are the maxima of the reports.
-	diskDelay, backlog time.Duration
+	// These are the maxima of the reports.
+	diskDelay, pause, backlog time.Duration
 }
 
 // delay is the time that a write has to wait for a store without good reason.
@@ -69,6 +69,7 @@ func (p *peer) noteAnswer(roundTrip time.Duration) {
 func (p *peer) noteReport(now time.Duration, r Report) {
 	p.report, p.reported = r, now
 	p.present.diskDelay = max(p.present.diskDelay, r.DiskDelay)
+	p.present.pause = max(p.present.pause, r.Pause)
 	p.present.backlog = max(p.present.backlog, r.Backlog)
 }
 
@@ -88,7 +89,7 @@ func (p *peer) notePeriod(d delay, slow bool) {
 	unexplained := delay{late: d.late - max(p.present.backlog, p.previous.backlog), disk: d.disk}
 	if p.history <<= 1; slow && unexplained.large() {
 		p.history |= 1
-		p.slowest, p.pause = d, p.report.Pause
+		p.slowest, p.pause = d, max(p.present.pause, p.previous.pause)
 	}
 	p.suspected = bits.OnesCount8(p.history) >= suspectPeriods || p.suspected && p.history != 0
 }

@@ -42,7 +42,7 @@ func (p *peak) get(now int64) time.Duration {
 // It ignores a delay that patience could not have covered. Such a pause would only slow down the next fail-over.
 func (m *Manager) lateness(before, now int64) time.Duration {
 	gap := time.Duration(now-before) * time.Microsecond
-	if before == 0 || m.cfg.Interval == 0 || gap > 2*m.cfg.Duration {
+	if before == 0 || m.cfg.Interval == 0 || gap > 2*(m.cfg.Duration+m.cfg.Interval) {
 		return 0
 	}
 	return max(0, gap-m.cfg.Interval)

@@ -205,8 +205,9 @@ func TestSickProcesses(t *testing.T) {
 		}
 		t.Log(line)
 		assert.Equal(t, []int{sick.i}, c.unhealthy())
-		findings := slices.DeleteFunc(c.diagnose(healthy), func(f doctor.Finding) bool { return f.Check == "disk-space" })
-		assert.Equal(t, []uint32{id}, doctor.Suspects(findings), "%v", findings)
+		findings := c.diagnose(healthy)
+		assert.Equal(t, []keys.NodeID{keys.NodeID(id)}, doctor.Suspects(findings), "%v", findings)
+		assert.Equal(t, s.stopped == 0, strings.Contains(findings[0].Message, "its network is slow"), findings[0].Message)
 	})
 }
 
