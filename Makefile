@@ -29,7 +29,7 @@ TEST = GOGC=400 $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags seeded,mutation
 
-.PHONY: build help run version release test test-long test-suites test-processes test-others test-race test-shortened lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sim mutations bench evidence clients console generate clean
+.PHONY: build help run version release test test-long test-suites test-processes test-others test-race test-shortened lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sickness sim mutations bench evidence clients console generate clean
 
 build:            ## the binary, in ./bin
 	$(GO) build -ldflags "-X github.com/spanlite/spanlite/server.commit=$(COMMIT)" -o bin/spanlite ./cmd/spanlite
@@ -113,6 +113,11 @@ soak: overlay     ## all generators and checkers with fresh seeds for MINUTES; C
 
 endurance:        ## a primary and its standby as real processes for MINUTES, under kills, schema changes and backups; fails on growth or loss
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestEndurance$$' ./spanlitetest/suite/crashtest -soak.size=$(MINUTES)
+
+sickness:         ## slow nodes, fail-overs and overload with real processes in network namespaces; needs root and an idle machine for 25 minutes
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestSickProcesses$$' ./spanlitetest/suite/crashtest -soak.seed=1 -soak.rounds=56
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestFailoverGap$$' ./spanlitetest/suite/crashtest -soak.seed=1 -soak.rounds=1
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestOverloadIsNoSickness$$' ./spanlitetest/suite/crashtest -soak.seed=1 -soak.rounds=2
 
 sim: overlay      ## one simulated cluster, exactly as SEED has determined it; FLAGS=-log=file writes the logs of its nodes
 	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run '^$(SIM_TEST)$$' ./spanlitetest/suite/sim -soak.seed=$(or $(SEED),1) $(FLAGS)

@@ -148,7 +148,6 @@ var endPoints = map[string]audience{
 	"call txn.locks":            administrators,
 	"call txn.numbered":         administrators,
 	"call txn.running":          administrators,
-	"call txn.snapshot":         administrators,
 	"call census.count":         administrators,
 	"call census.report":        administrators,
 	"call txn.outcome":          administrators,

@@ -114,6 +114,7 @@ func TestTablesHaveTheirOwnHistory(t *testing.T) {
 			require.Empty(t, run("TRUNCATE truncated"))
 		}
 		require.NoError(t, n.disk.engine.Flush())
+		time.Sleep(time.Minute) // the node keeps its measurements for some time
 		require.Equal(t, "part truncated", run(large))
 
 		// A short history does not prevent an incremental backup.

@@ -171,7 +171,7 @@ func (c *cluster) unhealthy() (nodes []int) {
 // inNamespace is soak.Rounds in a network namespace.
 func inNamespace(t *testing.T, round func(t *testing.T, seed uint64)) {
 	if !soak.Long() {
-		t.Skip("runs only in make soak")
+		t.Skip("runs only in make sickness")
 	}
 	if isolate(t) {
 		soak.Rounds(t, 0, round)

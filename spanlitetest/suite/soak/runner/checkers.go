@@ -20,9 +20,6 @@ const seededDir = suite + "sim"
 var checkers = []checker{
 	{"kills", suite + "crashtest", "TestRandomKills", 4},
 	{"patterns", suite + "crashtest", "TestPatternsUnderKills", 4},
-	{"slow-processes", suite + "crashtest", "TestSickProcesses", 2},
-	{"failover-gap", suite + "crashtest", "TestFailoverGap", 1},
-	{"overload", suite + "crashtest", "TestOverloadIsNoSickness", 1},
 	{"copies", suite + "crashtest", "TestCopies", 2},
 	{"restarts", suite + "crashtest", "TestRestartWhenAllowed", 2},
 	{"subscriber", suite + "crashtest", "TestPostgresFollowsRandomChanges", 2},
