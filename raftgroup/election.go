@@ -6,6 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // This file elects a new leader after the death of a leader's store. All followers withdraw their support at nearly the same
@@ -45,7 +47,7 @@ func (g *Group) supportWithdrawn() {
 }
 
 // rank returns this replica's place in the order in which the followers of a dead leader campaign. The order depends on the group
-// id, so that different stores take over the leaderships of a dead store. Non-voters and sick stores rank last. Otherwise, the
+// id, so that different stores take over the leaderships of a dead store. Non-voters and stores that are not well rank last. Otherwise, the
 // rank depends only on the configuration. If it depended on which stores seem alive, two replicas could both rank first and split the votes.
 func (g *Group) rank() int {
 	var voters []ReplicaID
@@ -59,10 +61,14 @@ func (g *Group) rank() int {
 		}
 	}
 	own := slices.Index(voters, g.replica)
-	if own < 0 || g.h.sick(g.h.cfg.Store) {
+	if own < 0 {
 		return len(voters) + 1
 	}
-	return (own + int(uint64(g.id)%uint64(len(voters)))) % len(voters)
+	place := (own + int(uint64(g.id)%uint64(len(voters)))) % len(voters)
+	if g.h.health.Verdict(g.h.cfg.Store).State != health.Well {
+		place += len(voters)
+	}
+	return place
 }
 
 // hold keeps a vote request that this replica must not answer because of its promise. If the promise ends soon, the candidate

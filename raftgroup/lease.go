@@ -131,7 +131,7 @@ func (g *Group) supporters(term uint64) [][]supporter {
 		if m.isVoter() {
 			voters++
 		}
-		joint = joint || m.Kind > Learner
+		joint = joint || m.isJoint()
 	}
 	if voters <= 1 || g.h.liveness == nil {
 		return nil
@@ -351,7 +351,7 @@ func (g *Group) reachesQuorum() bool {
 	balance := 0
 	for _, m := range g.members {
 		switch {
-		case m.Kind > Learner:
+		case m.isJoint():
 			return true
 		case m.Kind == Learner:
 		case g.reaches(m):

@@ -132,11 +132,14 @@ func membersOf(cs *raftpb.ConfState, known []Member, added map[ReplicaID]StoreID
 // isVoter reports whether a member votes in the new or the old configuration.
 func (m Member) isVoter() bool { return m.Kind != Learner }
 
+// isJoint reports whether a member votes in only one of two configurations.
+func (m Member) isJoint() bool { return m.Kind > Learner }
+
 func marshalChange(cc raftpb.ConfChangeV2) ([]byte, error) { return cc.Marshal() }
 
 // checkChange returns an error if the changes are invalid.
 func (g *Group) checkChange(changes []MemberChange) error {
-	if g.changing || slices.ContainsFunc(g.members, func(m Member) bool { return m.Kind > Learner }) {
+	if g.changing || slices.ContainsFunc(g.members, func(m Member) bool { return m.isJoint() }) {
 		return ErrChangePending
 	}
 	left := 0

@@ -27,7 +27,10 @@ func (h *Host) sick(id StoreID) bool { return h.health.Verdict(id).State == heal
 
 // completeReport implements storeliveness.Config.Report.
 func (h *Host) completeReport(r *health.Report) {
-	mean, _ := h.syncs.take()
+	mean, synced := h.syncs.take()
+	if synced {
+		mean = max(mean, time.Millisecond) // zero would mean an idle disk
+	}
 	late, _ := h.lateBeats.take() // a throttled process is late with each heartbeat, so their intervals do not show it
 	r.DiskDelay, r.Pause, r.Backlog = max(mean, h.log.Syncing()), max(r.Pause, late), h.cfg.Backlog()
 	for _, id := range h.health.Advance(h.elapsed(), r) {
@@ -85,8 +88,9 @@ func (g *Group) shed() {
 	}
 }
 
-// depose ends the support for a sick leader's store, if the other voters can elect a leader without the sick ones. Called in the
-// group's turn.
+// depose ends the support for a sick leader's store, if the other voters can elect a leader without the sick ones. Support
+// belongs to a pair of stores, so a group that needs the sick store for its quorum loses its lease too. It gets a new one when the other groups
+// have their leaders, and the calls of Refuse end. Called in the group's turn.
 func (g *Group) depose() {
 	leader := g.leader(g.lead).Store
 	if g.state != raft.StateFollower || !g.selfVoter() || !g.h.sick(leader) || g.h.sick(g.h.cfg.Store) {
@@ -95,7 +99,7 @@ func (g *Group) depose() {
 	balance := 0
 	for _, m := range g.members {
 		switch {
-		case m.Kind > Learner:
+		case m.isJoint():
 			return // a joint configuration ends soon
 		case m.Kind == Learner:
 		case g.h.StoreAlive(m.Store) && !g.h.sick(m.Store):

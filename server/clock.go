@@ -13,13 +13,13 @@ func newSynchronizer(c *cluster) *timesync.Synchronizer {
 		Store: c.identity.Store, Clock: c.clock, Disk: &c.net.clockKeeper, Began: c.net.clockKeeper.LogEra,
 		Send: func(to keys.StoreID) { c.store.Host().Liveness().Notify(to) },
 		View: func() timesync.View {
-			v := timesync.View{Regions: map[keys.StoreID]string{c.identity.Store: ""}, Sick: map[keys.StoreID]bool{}}
+			v := timesync.View{Regions: map[keys.StoreID]string{c.identity.Store: ""}, Ignored: map[keys.StoreID]bool{}}
 			for id, verdict := range c.store.Host().Liveness().Health().Verdicts() {
-				v.Sick[id] = verdict.State == health.Sick
+				v.Ignored[id] = verdict.State == health.Sick
 			}
 			for _, r := range c.registry.Records() {
 				if r.State != liveness.Decommissioned {
-					v.Regions[r.Store] = r.Locality.Region()
+					v.Regions[r.Store], v.Ignored[r.Store] = r.Locality.Region(), v.Ignored[r.Store] || r.Gateway
 				}
 			}
 			if r := c.store.Replica(keys.MetaRangeID); r != nil {

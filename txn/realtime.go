@@ -17,7 +17,8 @@ import (
 // The timestamp cache only protects keys that the snapshot has already read. For all other keys, a later commit needs a later
 // timestamp. Two rules provide it:
 //
-//   - A transaction that keeps its snapshot first waits until the clocks of all nodes have passed it (hold).
+//   - A transaction that keeps its snapshot first waits until the clocks of all nodes have passed it (hold). At REPEATABLE READ, it also
+//     waits for one round trip to range 1 (snapshotsKey).
 //   - A commit takes the present time of its node (approachPresent).
 //
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change

@@ -144,7 +144,7 @@ type Store struct {
 	Alive, Dead bool
 	// CoolingDown is true if the store gets no leases or replicas for balance. It has been up for less than Cooldown, or it is Slow.
 	CoolingDown bool
-	// Slow is true if the store is sick or recovering (package health). It must get no leases.
+	// Slow is true if the store is sick or recovering (package health). It gets a lease only if no other store can take it.
 	Slow bool
 	Load liveness.Load
 }
@@ -851,7 +851,7 @@ func fewerLeases(a, b *Store) bool {
 	return a.Load.Leases < b.Load.Leases || a.Load.Leases == b.Load.Leases && a.Store < b.Store
 }
 
-// leaseTarget returns the store that gets a lease that must move. Stores that have just started are the last choice. Of the
+// leaseTarget returns the store that gets a lease that must move. Slow stores are the last choice, after those that have just started. Of the
 // others, it takes those that the policy prefers, and of these the one with the fewest leases. A draining store with few leases
 // gives all of them to the same store, so that they stay together.
 func (p *plan) leaseTarget() *Store {
@@ -871,6 +871,8 @@ func (p *plan) leaseTarget() *Store {
 // leadsBetter reports whether leaseTarget prefers a to b.
 func (p *plan) leadsBetter(a, b *Store) bool {
 	switch {
+	case a.Slow != b.Slow:
+		return b.Slow
 	case a.CoolingDown != b.CoolingDown:
 		return b.CoolingDown
 	case p.leaseRank(a) != p.leaseRank(b):

@@ -52,8 +52,8 @@ type Disk interface {
 type View struct {
 	// Regions has all stores that may be running, with the names of their regions.
 	Regions map[keys.StoreID]string
-	// Sick has the stores that are much slower than the others.
-	Sick map[keys.StoreID]bool
+	// Ignored has the stores that must not make the snapshots of others wait: the sick ones, and those of gateway nodes.
+	Ignored map[keys.StoreID]bool
 	// First is range 1 if this store has its lease, and nil otherwise. Term and Until belong to this lease.
 	First *kv.RangeDescriptor
 	Term  uint64
@@ -61,10 +61,10 @@ type View struct {
 }
 
 const (
-	// period is the time between two heartbeats. A node without a valid interval looks for the lease of range 1 at each hurry.
+	// period is at least the time between two heartbeats. A node without a valid interval looks for the lease of range 1 at each hurry.
 	period = 200 * time.Millisecond
 	hurry  = 50 * time.Millisecond
-	// silence is the age at which a reading no longer counts. It is also the longest time for which a lease outlasts its last heartbeat.
+	// silence is the age at which a reading no longer counts. No lease outlasts its last heartbeat by more.
 	silence = 1200 * time.Millisecond
 )
 

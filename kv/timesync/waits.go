@@ -70,12 +70,12 @@ func (s *Synchronizer) chooseWaitsLocked(i *hlc.Interval, began bool) {
 	}
 }
 
-// usualWidthLocked returns the greatest uncertainty of a node, without the sick ones and those that are unusual in their region. So a distant
+// usualWidthLocked returns the greatest uncertainty of a node, without the ignored ones and those that are unusual in their region. So a distant
 // region delays all snapshots, but a slow node delays only its own commits.
 func (s *Synchronizer) usualWidthLocked(i *hlc.Interval) (widest time.Duration) {
 	widths := map[string][]time.Duration{s.view.Regions[s.cfg.Store]: {i.Width()}}
 	for id, p := range s.heardLocked(i.At) {
-		if region, status := s.view.Regions[id], p.last.status(); status.Synchronized && !s.view.Sick[id] {
+		if region, status := s.view.Regions[id], p.last.status(); status.Synchronized && !s.view.Ignored[id] {
 			widths[region] = append(widths[region], status.Bound)
 		}
 	}

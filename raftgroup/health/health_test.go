@@ -82,6 +82,15 @@ func (w *world) run(d time.Duration, roundTrip func(a, b keys.StoreID) time.Dura
 	return slices.Sorted(maps.Keys(sick))
 }
 
+// disks returns the reports of stores whose syncs take the given numbers of ms.
+func disks(syncs ...time.Duration) map[keys.StoreID]Report {
+	reports := map[keys.StoreID]Report{}
+	for i, d := range syncs {
+		reports[keys.StoreID(i+1)] = Report{DiskDelay: d * ms}
+	}
+	return reports
+}
+
 func TestWhoIsSick(t *testing.T) {
 	for name, tc := range map[string]struct {
 		stores     int
@@ -89,18 +98,20 @@ func TestWhoIsSick(t *testing.T) {
 		reports    map[keys.StoreID]Report
 		want       stores
 	}{
-		"one of three":    {stores: 3, roundTrips: lateBy(30*ms, 1), want: stores{1}},
-		"two of five":     {stores: 5, roundTrips: lateBy(300*ms, 2, 4), want: stores{2, 4}},
-		"two of three":    {stores: 3, roundTrips: lateBy(300*ms, 1, 2)},
-		"three of five":   {stores: 5, roundTrips: lateBy(300*ms, 1, 2, 3)},
-		"one of two":      {stores: 2, roundTrips: lateBy(300*ms, 1)},
-		"a little late":   {stores: 3, roundTrips: lateBy(15*ms, 1)},
-		"dead":            {stores: 3, roundTrips: lateBy(silent, 1)},
-		"busy":            {stores: 3, roundTrips: lateBy(300*ms, 1), reports: map[keys.StoreID]Report{1: {Backlog: 400 * ms}}},
-		"busy and late":   {stores: 3, roundTrips: lateBy(300*ms, 1), reports: map[keys.StoreID]Report{1: {Backlog: 40 * ms}}, want: stores{1}},
-		"a slow disk":     {stores: 3, reports: map[keys.StoreID]Report{3: {DiskDelay: 150 * ms}}, want: stores{3}},
-		"a tolerable one": {stores: 3, reports: map[keys.StoreID]Report{3: {DiskDelay: 80 * ms}}},
-		"all disks slow":  {stores: 3, reports: map[keys.StoreID]Report{1: {DiskDelay: 90 * ms}, 2: {DiskDelay: 120 * ms}, 3: {DiskDelay: 300 * ms}}},
+		"one of three":     {stores: 3, roundTrips: lateBy(30*ms, 1), want: stores{1}},
+		"two of five":      {stores: 5, roundTrips: lateBy(300*ms, 2, 4), want: stores{2, 4}},
+		"two of three":     {stores: 3, roundTrips: lateBy(300*ms, 1, 2)},
+		"three of five":    {stores: 5, roundTrips: lateBy(300*ms, 1, 2, 3)},
+		"one of two":       {stores: 2, roundTrips: lateBy(300*ms, 1)},
+		"a little late":    {stores: 3, roundTrips: lateBy(15*ms, 1)},
+		"dead":             {stores: 3, roundTrips: lateBy(silent, 1)},
+		"busy":             {stores: 3, roundTrips: lateBy(300*ms, 1), reports: map[keys.StoreID]Report{1: {Backlog: 400 * ms}}},
+		"busy and late":    {stores: 3, roundTrips: lateBy(300*ms, 1), reports: map[keys.StoreID]Report{1: {Backlog: 40 * ms}}, want: stores{1}},
+		"a slow disk":      {stores: 3, reports: disks(1, 1, 150), want: stores{3}},
+		"beside idle ones": {stores: 5, reports: disks(1, 1, 150), want: stores{3}},
+		"a hot range":      {stores: 7, reports: disks(150, 150, 150)},
+		"a tolerable one":  {stores: 3, reports: disks(1, 1, 80)},
+		"all disks slow":   {stores: 3, reports: disks(90, 120, 300)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := usual(tc.stores)

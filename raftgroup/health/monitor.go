@@ -36,7 +36,7 @@ type Verdict struct {
 
 // Report is the part of a heartbeat that describes the health of the sender and of its peers.
 type Report struct {
-	// DiskDelay is the duration of the syncs of the sender's log since its last heartbeat.
+	// DiskDelay is the duration of the syncs of the sender's log since its last heartbeat. It is zero if there was none.
 	DiskDelay time.Duration
 	// Pause is the longest recent delay of its own heartbeats, because its process did not run.
 	Pause time.Duration
@@ -155,24 +155,14 @@ func (m *Monitor) endPeriodLocked(self *peer) {
 		}
 	}
 	delays := map[*peer]delay{self: {disk: self.present.diskDelay}}
-	judges := 0
 	for _, p := range m.peers {
 		if p.present.answers > 0 {
 			delays[p] = p.delay(cmp.Or(nearest[p.Region], p.shortest), p.Region != self.Region)
 		}
-		if p.votes(m.now) {
-			judges++
-		}
 	}
 	for p, d := range delays {
-		faster := 0
-		for other, o := range delays {
-			if other.votes(m.now) && slowFactor*o.total() <= d.total() {
-				faster++
-			}
-		}
 		if p != self {
-			p.notePeriod(d, d.large() && faster > judges/2)
+			p.notePeriod(d, d.large() && m.outdoneLocked(d, delays))
 		}
 	}
 	for _, p := range m.peers {
@@ -181,6 +171,23 @@ func (m *Monitor) endPeriodLocked(self *peer) {
 			p.history, p.suspected = 0, false
 		}
 	}
+}
+
+// outdoneLocked reports whether most stores have a much shorter delay than d. A store that has not answered is not one of them.
+func (m *Monitor) outdoneLocked(d delay, delays map[*peer]delay) bool {
+	stores, faster := 0, 0
+	for _, p := range m.peers {
+		other, answered := delays[p]
+		// The syncs for one write may fall into two periods. An idle disk says nothing about how fast it would be.
+		other.disk = max(p.present.diskDelay, p.previous.diskDelay)
+		if !p.votes(m.now) || d.late < lateMin && other.disk == 0 {
+			continue
+		}
+		if stores++; answered && slowFactor*other.total() <= d.total() {
+			faster++
+		}
+	}
+	return faster > stores/2
 }
 
 // votedSickLocked reports whether most stores suspect a store, or most stores of its region.
