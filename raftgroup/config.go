@@ -10,10 +10,11 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 )
 
-// Config configures a Host. Clock, file system, network and randomness are fields, so that a simulation can replace them.
+// Config configures a Host. Clock, file system and network are fields, so that a simulation can replace them.
 type Config struct {
 	// Store is this store's id. Required.
 	Store StoreID
@@ -28,8 +29,6 @@ type Config struct {
 	SnapshotDir string
 	// Transport connects this store with the others. It is nil if the cluster has only one store. The Host starts and closes it.
 	Transport transport.Transport
-	// Seed is the seed of the random election delays. Default: derived from Store and the clock.
-	Seed uint64
 
 	// Workers is the number of goroutines that process groups in the background. The default is half of the
 	// processors, and at least 4. Each may wait for a sync, so a small machine needs more workers than processors.
@@ -39,6 +38,9 @@ type Config struct {
 
 	// StateStalled returns for how long the state engine has kept its callers waiting. It must not block. May be nil.
 	StateStalled func() time.Duration
+	// Backlog returns the delay of answers that the process's own load has caused since the last call. Other stores do not call this
+	// one sick for such a delay. Calls are not concurrent, and must not block. By default, there is no backlog.
+	Backlog func() time.Duration
 
 	// SegmentSize is the size of a log segment in bytes. Default 64 MB. 1 MB is suitable for an in-memory store.
 	SegmentSize int64
@@ -135,6 +137,8 @@ type EventListener struct {
 	// SupportLost is called when another store stops supporting this one, or its promise has expired. SupportGained is called
 	// when it supports this store again.
 	SupportLost, SupportGained func(store StoreID)
+	// HealthChanged is called when the state in the verdict on a store has changed.
+	HealthChanged func(store StoreID, v health.Verdict)
 	// SnapshotSent and SnapshotReceived are called when the transfer of a Raft snapshot ends.
 	SnapshotSent, SnapshotReceived func(s SnapshotEvent)
 	// LogTruncated is called when log segments have been deleted.
@@ -177,14 +181,14 @@ func (c Config) withDefaults() Config {
 	if c.Metrics == nil {
 		c.Metrics = new(Metrics)
 	}
+	if c.Backlog == nil {
+		c.Backlog = func() time.Duration { return 0 }
+	}
 	if c.ReserveSnapshot == nil {
 		c.ReserveSnapshot = func(SnapshotMeta) (func(), error) { return func() {}, nil }
 	}
 	if c.FS != nil && c.SnapshotDir == "" {
 		c.SnapshotDir = c.FS.PathJoin(c.Dir, "snapshots")
-	}
-	if c.Seed == 0 && c.Clock != nil {
-		c.Seed = uint64(c.Clock.Physical())<<16 ^ uint64(c.Store)
 	}
 	return c
 }

@@ -31,6 +31,7 @@
 //	watchForRecovery      ends the node if the others were recovered without it
 //	sweepGatewayNodes     removes the gateway nodes that have ended (gatewaynode.go)
 //	convertFiles          gives the files of an encrypted store the newest key
+//	watchKey              checks that the key of an encrypted store can still be read
 //	keepBallast           creates the ballast file
 //	retention.Keeper.Run  limits the history of a node in memory
 //	protectSnapshots      keeps the old versions that long transactions read
@@ -41,7 +42,7 @@
 //	Journal.Run           stores events (package events)
 //	standby.Node.Serve    follows the role of the cluster, if it has or is a standby
 //	history.Record        samples the metrics
-//	sampleVitals          measures how long ranges and nodes have been in a bad state, for findings
+//	sampleVitals          measures recent statements, and how long ranges and nodes have been in a bad state, for findings
 //
 // process.spawn also runs tasks that can end before the node stops. Examples are the finalisation of an upgrade,
 // searches for deadlocks and lost locks, the watch over another node's schema lock, the exchange of the keys for secrets, and reads
@@ -55,7 +56,7 @@
 // SQL clients are authenticated by the rules in the setting hba_rules (package login). By default, a client needs the certificate
 // or the password of its role.
 //
-// The console has log-ins like those of SQL clients (package console). /health, /may-stop and /metrics are open to all (http.go).
+// The console has log-ins like those of SQL clients (package console). /health, /primary, /may-stop and /metrics are open to all (http.go).
 // Without certificates, the console accepts only requests to an address or to one of the node's own names. So no foreign web page
 // can read it through a visitor's browser.
 //

@@ -50,6 +50,7 @@ const (
 var endPoints = map[string]audience{
 	"/":                             everyone, // passes requests on to the pages of a ready node
 	"GET /health":                   everyone,
+	"GET /primary":                  everyone,
 	"GET /may-stop":                 everyone,
 	"GET /metrics":                  everyone,
 	"GET /":                         everyone,
@@ -147,7 +148,6 @@ var endPoints = map[string]audience{
 	"call txn.locks":            administrators,
 	"call txn.numbered":         administrators,
 	"call txn.running":          administrators,
-	"call txn.snapshot":         administrators,
 	"call census.count":         administrators,
 	"call census.report":        administrators,
 	"call txn.outcome":          administrators,

@@ -35,11 +35,13 @@ func (g *gateway) openMetrics(t *traces, wire *pgwire.Server) {
 			"raft": c.raftMetrics, "store": c.store.Metrics(), "rpc": c.dialer.Metrics(), "dist": c.dist.Metrics(), "txn": g.db.Metrics(),
 			"trace": &t.metrics,
 		},
-		Engine: c.disk.engine, Transport: c.net.transport, Dialer: c.dialer, Nodes: c.registry, Version: c.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
+		Engine: c.disk.engine, Transport: c.net.transport, Dialer: c.dialer, Nodes: c.registry, Health: c.store.Host().Liveness().Health(),
+		Version: c.disk.engine.ClusterVersion(), SQL: &g.sql.Observer().Metrics,
 		TableWaits: &g.tableWaits.times, Standby: g.standbyMetrics,
 		Memory: g.proc.memory, MemoryBytes: cfg.SQLMemoryBytes, MaxConnections: cfg.MaxConnections, Clock: func() timesync.Status { return g.cluster.time.Status()[g.cluster.identity.Store] },
 		Connections: wire.Connections, Disk: g.proc.storeDiskSpace, DiskWait: c.disk.diskWait, Certificates: g.proc.certificateExpiries,
-		Paused: g.proc.scheduler.Paused,
+		Paused:     g.proc.scheduler.Paused,
+		KeyMissing: g.proc.folder.encrypted.KeyMissing, StandbyExposed: func() bool { return g.standby.Status().Exposed },
 		CPUWait: func() time.Duration {
 			_, waited := cpuTimes(&cfg.Process)
 			return waited

@@ -68,6 +68,7 @@ waits until the standby serves reads. If you interrupt it, the copy continues.`,
 	f := cmd.Flags()
 	f.DurationVar(&req.LagMax, "max-lag", 24*time.Hour, "how long the primary keeps its history for a standby that is behind")
 	f.BoolVar(&req.Discard, "discard", false, "let a former primary drop the writes that the new primary lacks")
+	f.BoolVar(&req.AllowUnencrypted, "allow-unencrypted", false, "follow an encrypted primary, although nodes of this cluster store plain text")
 	f.BoolVar(&req.Copy, "copy", false, "copy all rows again, if the history is gone")
 	return a.withTimeout(0, cmd)
 }
@@ -78,7 +79,11 @@ func newPromote(a *admin) *cobra.Command {
 		Use:   "promote",
 		Short: "Make the standby at --host the primary",
 		Long: `Make the standby at --host the primary. The old primary stops accepting writes first, so
-nothing is lost. It then becomes the standby.`,
+nothing is lost. It then becomes the standby. Backup schedules, change feeds, replication
+slots and gateway nodes continue with the new primary.
+
+With --force, the old primary still accepts writes for as long as it runs and cannot
+reach the new one.`,
 		Args: noArgs,
 		RunE: a.action(func(ctx context.Context, c *server.AdminClient) error {
 			s, err := c.Promote(ctx, force)
@@ -90,11 +95,15 @@ nothing is lost. It then becomes the standby.`,
 				fmt.Println("the cluster is the primary, and has all writes; the old primary becomes its standby")
 			case s.Origin.Moment == 0:
 				fmt.Println("the cluster is the primary again")
-				return nil
 			default:
 				fmt.Printf("the cluster is the primary, with all writes up to %s\n", backup.FormatTime(s.Origin.Moment))
 			}
-			warn("backup schedules, change feeds and replication slots have not moved: create them in this cluster")
+			if s.Origin.Unfenced {
+				warn("the old primary is not fenced: if it still runs, it accepts writes until it reaches this cluster; stop its nodes, or keep clients away")
+			}
+			if !s.Origin.Planned {
+				warn("replication slots and change feeds cannot continue: create them again; backup schedules begin again with a full backup")
+			}
 			return nil
 		}),
 	}

@@ -76,6 +76,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&o.file, config.FileFlag, "", "YAML file with values for the other flags")
 	f.StringVar(&cfg.StoreDir, "store", "", "folder of the node's data; made if it does not exist")
 	f.BoolVar(&cfg.Gateway, "gateway", false, "run SQL and store nothing; needs --join instead of --store")
+	f.BoolVar(&cfg.GatewayStays, "gateway-stays", false, "keep a gateway node in its cluster while this is a standby, instead of following the primary")
 	f.StringVar(&cfg.ListenAddr, "listen-addr", "127.0.0.1:"+server.DefaultListenPort, "where other nodes and administrators connect")
 	f.StringVar(&cfg.AdvertiseAddr, "advertise-addr", "", "address told to other nodes (default: --listen-addr)")
 	f.StringVar(&cfg.SQLAddr, "sql-addr", "127.0.0.1:"+server.DefaultSQLPort, "where SQL clients connect")
@@ -104,6 +105,7 @@ func (o *startOptions) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&cfg.PauseJobs, "pause-jobs", false, "pause interrupted jobs instead of continuing them, if one of them keeps ending the node")
 	o.log.addFlags(f)
 	o.key.addFlags(f)
+	f.BoolVar(&cfg.Encryption.Optional, "allow-unencrypted", false, "start without a key in an encrypted cluster, and store its rows as plain text")
 }
 
 // resolve adds the environment and the file to the parsed command line, checks all values, and completes o.cfg except for its
@@ -141,7 +143,7 @@ func (o *startOptions) resolve() error {
 		return errors.New("--log-file and --audit-log must be different files")
 	}
 	var err error
-	o.cfg.EncryptionKey, err = o.key.source()
+	o.cfg.Encryption.Key, err = o.key.source()
 	return errors.Join(err, o.log.validate(o.flags), o.cfg.Validate())
 }
 

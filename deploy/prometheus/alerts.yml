@@ -27,7 +27,19 @@ groups:
             unavailable.
           action: >-
             Run "spanlite node status", read the log of the node, and start it again. If it is lost, add a new node and
-            run "spanlite node decommission {{ $labels.node }}".
+            run "spanlite node decommission {{ $labels.node }}". A decommissioned node cannot return.
+
+      - alert: SpanliteNodeSick
+        expr: avg by (job, node) (avg_over_time(spanlite_node_sick[5m])) > 0.3
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Node {{ $labels.node }} answers much later than the other nodes."
+          description: >-
+            Its leases have moved, and it fails /health. Its own clients are slow, and all writes may be if another node
+            fails.
+          action: >-
+            Run "spanlite doctor", which says whether the processor, the disk or the network is the likely cause.
 
       - alert: SpanliteScrapeFails
         expr: up{job=~"spanlite.*"} == 0
@@ -85,6 +97,39 @@ groups:
           action: >-
             Renew it as "spanlite cert --help" describes. The node needs no restart.
 
+      - alert: SpanliteStoreKeyMissing
+        expr: spanlite_encryption_key_missing > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} can no longer read the key of its store."
+          description: >-
+            The node still works, but it cannot start again. Without the key, its store is lost when it stops.
+          action: >-
+            Do not stop the node. Its log has the error. Put the key back, or replace the node while it runs.
+
+      - alert: SpanliteNodeUnencrypted
+        expr: max by (job, node) (spanlite_node_encrypted) == 0 and on (job) max by (job) (spanlite_node_encrypted) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} stores rows as plain text, although other nodes encrypt them."
+          description: >-
+            A thief of its disk can read the data. This is expected only while you turn the encryption on or off.
+          action: >-
+            Restart the node with --encryption-key-file.
+
+      - alert: SpanliteStandbyUnencrypted
+        expr: max by (job) (spanlite_standby_unencrypted) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The primary cluster is encrypted, but its standby stores the rows as plain text."
+          description: >-
+            A thief of a disk of the standby can read the data.
+          action: >-
+            Restart each plain node of the standby with --encryption-key-file.
+
       - alert: SpanliteReleasesDiffer
         expr: count by (job) (count by (job, version) (spanlite_build_info)) > 1
         for: 2h
@@ -108,7 +153,7 @@ groups:
             Statements that need these ranges fail.
           action: >-
             Run "spanlite doctor", and start the nodes that are down. Only if they are lost for good, restore a backup or
-            use "spanlite debug recover".
+            use "spanlite debug recover". Both can lose committed transactions.
 
       - alert: SpanliteRangesUnderReplicated
         expr: sum by (job) (spanlite_store_ranges_under_replicated) > 0
@@ -155,7 +200,7 @@ groups:
             A disk, the memory of a machine, or a bug has damaged data.
           action: >-
             Run "spanlite debug check" to find the node, and replace its store with "spanlite node rebuild". Keep a copy
-            of its folder and report the case.
+            of its folder, because the rebuild discards its replicas, and report the case.
 
       - alert: SpanliteReplicaFailed
         expr: spanlite_store_failed_replicas > 0
@@ -166,7 +211,8 @@ groups:
           description: >-
             These replicas cannot apply changes. The usual cause is a damaged disk.
           action: >-
-            Read the log of the node. If the store is damaged, replace it with "spanlite node rebuild".
+            Read the log of the node. If the store is damaged, replace it with "spanlite node rebuild". This discards its
+            replicas, and copies them from other nodes.
 
   - name: spanlite-disks
     rules:
@@ -191,7 +237,8 @@ groups:
           description: >-
             Writes fail when the disk reaches its reserve.
           action: >-
-            Enlarge the disk or add a node now, or drop tables that you do not need.
+            Enlarge the disk or add a node now, or drop tables that you do not need. "spanlite doctor" says how to free their
+            space, and what keeps old versions.
 
       - alert: SpanliteWaitsForProcessor
         expr: >-
@@ -216,7 +263,7 @@ groups:
             Commits wait for these syncs. The disk is overloaded or failing.
           action: >-
             Check the disk and its other users. Run "spanlite node drain" to take the node out of service, and replace a
-            failing disk.
+            failing disk. A drain ends the sessions of the node.
 
       - alert: SpanliteDiskHangs
         expr: spanlite_disk_wait_seconds > 10
@@ -275,7 +322,7 @@ groups:
             Its receiver has old data. Slots and change feeds also keep old versions, which use disk space.
           action: >-
             Find it in pg_replication_slots, or by high_water in spanlite_jobs. Repair its other end, resume it, or drop
-            it.
+            it. A drop discards the changes that the receiver has not read.
 
       - alert: SpanliteSlotLost
         expr: max by (job) (spanlite_replication_slots_lost) > 0

@@ -6,6 +6,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'spanlite_node_live{job="spanlite",instance="a",node="n3"}', values: '1x200'}
+      - {series: 'spanlite_node_sick{job="spanlite",instance="a",node="n2"}', values: '0x100 1 0x98'}
       - {series: 'up{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_ready{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'process_start_time_seconds{job="spanlite",instance="a"}', values: '5x200'}
@@ -14,6 +15,8 @@ tests:
       - {series: 'spanlite_certificate_expiry_seconds{job="spanlite",instance="a",certificate="node"}', values: '9000000x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.4.0"}', values: '1x200'}
       - {series: 'spanlite_build_info{job="spanlite",instance="a",version="0.3.0"}', values: '1x10'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n1"}', values: '0x100 1x99'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n2"}', values: '0x105 1x94'}
       - {series: 'spanlite_store_ranges_unavailable{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_store_ranges_under_replicated{job="spanlite",instance="a"}', values: '0x100 7x5 0x94'}
       - {series: 'spanlite_store_ranges_misplaced{job="spanlite",instance="a"}', values: '0x200'}
@@ -65,6 +68,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'spanlite_node_live{job="spanlite",instance="a",node="n3"}', values: '0x200'}
+      - {series: 'spanlite_node_sick{job="spanlite",instance="a",node="n2"}', values: '1x200'}
       - {series: 'up{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'spanlite_ready{job="spanlite",instance="a"}', values: '0x200'}
       - {series: 'process_start_time_seconds{job="spanlite",instance="a"}', values: '5+60x200'}
@@ -95,6 +99,10 @@ tests:
       - {series: 'spanlite_replication_lag_seconds{job="spanlite",instance="a",kind="archive"}', values: '0+60x200'}
       - {series: 'spanlite_backup_overdue_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_jobs_failing{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_encryption_key_missing{job="spanlite",instance="a"}', values: '1x200'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n1"}', values: '1x200'}
+      - {series: 'spanlite_node_encrypted{job="spanlite",instance="a",node="n2"}', values: '0x200'}
+      - {series: 'spanlite_standby_unencrypted{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_standby_fenced{job="spanlite",instance="a"}', values: '1x200'}
       - {series: 'spanlite_standby_lag_seconds{job="spanlite",instance="a"}', values: '0+60x200'}
       - {series: 'spanlite_backup_schedules{job="spanlite",instance="a"}', values: '0x200'}
@@ -109,11 +117,15 @@ tests:
         exp_samples:
           - {labels: '{alertname="SpanliteClusterDown"}', value: 1}
           - {labels: '{alertname="SpanliteNodeDown"}', value: 1}
+          - {labels: '{alertname="SpanliteNodeSick"}', value: 1}
           - {labels: '{alertname="SpanliteScrapeFails"}', value: 1}
           - {labels: '{alertname="SpanliteNodeNotReady"}', value: 1}
           - {labels: '{alertname="SpanliteNodeRestarts"}', value: 1}
           - {labels: '{alertname="SpanliteClockOffset"}', value: 1}
           - {labels: '{alertname="SpanliteCertificateExpires"}', value: 1}
+          - {labels: '{alertname="SpanliteStoreKeyMissing"}', value: 1}
+          - {labels: '{alertname="SpanliteNodeUnencrypted"}', value: 1}
+          - {labels: '{alertname="SpanliteStandbyUnencrypted"}', value: 1}
           - {labels: '{alertname="SpanliteReleasesDiffer"}', value: 1}
           - {labels: '{alertname="SpanliteRangesUnavailable"}', value: 1}
           - {labels: '{alertname="SpanliteRangesUnderReplicated"}', value: 1}

@@ -37,6 +37,10 @@ const (
 	NarrowInterval Mutation = "narrow-interval"
 	// SkipWait settles a snapshot without waiting for the later end of the interval.
 	SkipWait Mutation = "skip-wait"
+	// HideSnapshots keeps the snapshots of REPEATABLE READ from the commits in the past of other nodes.
+	HideSnapshots Mutation = "hide-snapshots"
+	// SickKeepsLeases leaves the leases on a store that its peers find slow.
+	SickKeepsLeases Mutation = "sick-keeps-leases"
 	// SkipSnapshotWait lets REPEATABLE READ begin before the clocks of the other nodes have passed its snapshot.
 	SkipSnapshotWait Mutation = "skip-snapshot-wait"
 	// ForgetClosed lets writes ignore the timestamps that the leaseholder has closed (I15).
@@ -92,7 +96,7 @@ var Mutations = []Mutation{
 	TrustReceipts,
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
-	NarrowInterval, SkipWait, SkipSnapshotWait,
+	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
 	TidyVoidVersions,
 }

@@ -5,6 +5,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // starve lets the time d pass while store 1 does not run. Then the store continues.
@@ -58,8 +61,22 @@ func TestPatienceEnds(t *testing.T) {
 	require.True(t, other.Silent(1))
 }
 
+// TestLongPauseCausesNoPatience checks that the fail-over after a long pause is as fast as the first.
+func TestLongPauseCausesNoPatience(t *testing.T) {
+	w := newWorld(2)
+	w.start(t, 1, duration)
+	other := w.start(t, 2, duration)
+	for range 2 {
+		w.run(3 * duration)
+		w.starve(6 * duration / 5)
+		require.True(t, other.Silent(1))
+		w.starve(2 * duration)
+	}
+}
+
 func TestReportRoundTrip(t *testing.T) {
-	sent := Message{Kind: Impaired, Report: &Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond}, Payload: []byte("x")}
+	report := health.Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond, Backlog: time.Minute, Suspects: []keys.StoreID{2, 5}}
+	sent := Message{Kind: Impaired, Sent: 7, Report: &report, Payload: []byte("x")}
 	var received Message
 	require.NoError(t, received.Decode(sent.AppendTo(nil)))
 	require.Equal(t, sent, received)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/server/backup"
 	"github.com/spanlite/spanlite/server/objectstore"
 	"github.com/spanlite/spanlite/server/peer"
@@ -54,7 +55,7 @@ type layerWriter struct {
 func (b *Service) WriteLayer(
 	ctx context.Context, loc *backup.Location, place Place, layer backup.Layer, mayOmit bool, report func(context.Context, float64) error,
 ) (*backup.Manifest, error) {
-	m := &backup.Manifest{Layer: layer, Format: b.Format(), Cluster: b.Cluster, Release: b.Release}
+	m := &backup.Manifest{Layer: layer, Format: b.Format(), Cluster: b.Cluster().String(), Release: b.Release}
 	if layer.Kind != backup.Archive { // each attempt at an archive layer has another end
 		if complete, err := loc.Manifest(ctx, layer); !errors.Is(err, fs.ErrNotExist) {
 			return complete, err
@@ -75,7 +76,8 @@ func (b *Service) WriteLayer(
 			return nil, err
 		}
 	}
-	m.Final = len(stuck) > 0
+	encrypted, _ := liveness.CountEncrypted(b.Peers.Registry.Records())
+	m.Final, m.Encrypted = len(stuck) > 0, encrypted > 0
 	w := &layerWriter{b: b, loc: loc, request: exportRequest{Place: place, Layer: layer, Stuck: stuck}, local: make(chan struct{}, exportsPerNode)}
 	if err := w.writeRest(ctx, m, report); err != nil {
 		return nil, err

@@ -12,8 +12,11 @@ type NodeID = keys.NodeID
 // Facts is what one node knows about its cluster at one moment.
 type Facts struct {
 	Now time.Time
-	// Nodes is ordered by id.
-	Nodes []Node
+	// Self is the node that has collected the facts.
+	Self NodeID
+	// Nodes is ordered by id, and includes the gateway nodes.
+	Nodes     []Node
+	SlowLinks []Link
 	// Voters are the nodes with a vote in range 1. Without most of them, the cluster cannot work.
 	Voters []NodeID
 	// Stranded counts the ranges whose replicas are all on nodes that are down. No node has them in its Vitals.
@@ -56,6 +59,10 @@ type Node struct {
 	ID            NodeID
 	Addr, Release string
 	State         State
+	Gateway       bool
+	Health        Health
+	// Leases is the number of leases in the last heartbeat.
+	Leases int
 	// Down is true if the heartbeats of the node have stopped. Silent is the time since the last one.
 	Down   bool
 	Silent time.Duration
@@ -63,6 +70,8 @@ type Node struct {
 	Up time.Duration
 	// Impaired is true if the last heartbeat said that the node's disk does not answer, or that its clock drifts.
 	Impaired bool
+	// Encrypted is true if the node had a store key at its last start.
+	Encrypted bool
 	// DiskFailed is true if the node has ended because its disk returned an error.
 	DiskFailed bool
 	// Replicas is the number of replicas on the node. Stuck is true if a decommission has no place for them.
@@ -96,6 +105,8 @@ type Vitals struct {
 	Starting bool `json:"starting,omitempty"`
 	Disk     Disk `json:"disk"`
 	CPU      CPU  `json:"cpu,omitzero"`
+	// Service covers the last 10 to 20 seconds.
+	Service Service `json:"service,omitzero"`
 	// Unreplicated is true if a recovery has left the cluster with too few nodes for the replicas that it had.
 	Unreplicated bool `json:"unreplicated,omitempty"`
 
@@ -112,6 +123,8 @@ type Vitals struct {
 	// HistoryFrom is the time up to which garbage collection has passed in some replica of the node, or zero.
 	HistoryFrom time.Time `json:"history_from,omitzero"`
 
+	// KeyMissing is true if the node can no longer read the key of its store.
+	KeyMissing bool `json:"key_missing,omitempty"`
 	// AuditError says why the audit log cannot be written, or is empty.
 	AuditError string `json:"audit_error,omitempty"`
 
@@ -139,6 +152,8 @@ type Standby struct {
 	Follows, Fenced, Copying bool
 	// The primary keeps its history while Lag is below LagMax.
 	Lag, LagMax time.Duration
+	// Exposed is true if the primary is encrypted, and a node of the standby is not.
+	Exposed bool
 }
 
 // Work describes what the cluster does for its users.
@@ -183,6 +198,8 @@ type Schedule struct {
 	Archive time.Duration
 	// Began is the time of the first backup while it is unfinished, and otherwise zero.
 	Began time.Time
+	// Protected is the time since which the schedule keeps old versions, or zero.
+	Protected time.Time
 	// Damage is what the schedule has found in its location, or zero.
 	Damage Damage
 	// FailedRehearsal is the end of the last rehearsal if it has failed, or zero.

@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/timesync"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/raftgroup/transport"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -31,6 +32,7 @@ type Local struct {
 	Transport *transport.GRPC
 	Dialer    *rpc.Dialer
 	Nodes     *liveness.Registry
+	Health    *health.Monitor
 	Version   *clusterversion.Gate
 	SQL       *observe.Metrics
 	// Memory is the memory for queries, and MemoryBytes its size.
@@ -53,6 +55,8 @@ type Local struct {
 	Paused func() time.Duration
 	// Standby returns the lag of the standby cluster, and whether this cluster is fenced.
 	Standby func() (lag time.Duration, fenced bool)
+	// KeyMissing reports whether the store key can no longer be read. StandbyExposed returns standby.Status.Exposed.
+	KeyMissing, StandbyExposed func() bool
 	// Certificates returns when the certificates expire, by their kinds.
 	Certificates func() map[string]time.Time
 }
@@ -89,6 +93,8 @@ func (l Local) reportNode(r *report) {
 	lag, fenced := l.Standby()
 	r.gauge("standby_lag_seconds", "Age of the last moment that the standby cluster has, in seconds. Both clusters report it. 0 without a standby.", lag.Seconds())
 	r.gauge("standby_fenced", "1 if this cluster refuses writes because its standby takes over, otherwise 0.", oneIf(fenced))
+	r.gauge("standby_unencrypted", "1 if the primary cluster is encrypted and a node of its standby is not, otherwise 0.", oneIf(l.StandbyExposed()))
+	r.gauge("encryption_key_missing", "1 if the node can no longer read the key of its store, otherwise 0.", oneIf(l.KeyMissing()))
 	for kind, expiry := range l.Certificates() {
 		r.gauge("certificate_expiry_seconds", "Unix time at which the certificate of the node or of its authority expires, in seconds.",
 			float64(expiry.Unix()), "certificate", kind)
@@ -114,9 +120,15 @@ func (l Local) reportSQL(r *report) {
 }
 
 func (l Local) reportPeers(r *report) {
-	for _, s := range l.Nodes.DataNodes() {
-		if node := s.Node.String(); s.State != liveness.Decommissioned {
+	for _, s := range l.Nodes.Snapshot() {
+		if s.State == liveness.Decommissioned {
+			continue
+		}
+		node, sick := s.Node.String(), l.Health.Verdict(s.Store).State == health.Sick
+		r.gauge("node_sick", "1 if most nodes find that the node or gateway answers much later than the others, otherwise 0.", oneIf(sick), "node", node)
+		if !s.Gateway {
 			r.gauge("node_live", "1 if this node receives heartbeats from the other node, otherwise 0.", oneIf(s.Alive), "node", node)
+			r.gauge("node_encrypted", "1 if the named node encrypts its store, otherwise 0.", oneIf(s.Encrypted), "node", node)
 		}
 	}
 	clock := l.Clock()

@@ -13,6 +13,9 @@
 // Each cluster keeps its role in one row (state.go). Each node follows this row (node.go), and refuses writes unless the role is
 // Primary (gate.go). Commands and calls of the other cluster only change the row (calls.go). The owner does the work (owner.go), so
 // another node continues if it dies.
+//
+// Slots, change feeds and backup schedules move with the role of the primary (readers.go). They read the changes from before a switch
+// from the former primary (history.go).
 package standby
 
 import (
@@ -58,12 +61,16 @@ type State struct {
 	// Moment is the timestamp of the primary that the standby has, or is copying. The primary keeps its history from there, for LagMax.
 	Moment hlc.Timestamp `json:"moment,omitempty"`
 	LagMax time.Duration `json:"lag_max,omitempty"`
+	// PrimaryEncrypted is the last Card.Encrypted that a standby has got from its primary.
+	PrimaryEncrypted bool `json:"primary_encrypted,omitempty"`
 	// Switch identifies the last planned switch. The standby will not complete those up to GivenUp. Refusal has the reason.
 	Switch  hlc.Timestamp `json:"switch,omitempty"`
 	GivenUp hlc.Timestamp `json:"given_up,omitempty"`
 	Refusal string        `json:"refusal,omitempty"`
 	// Origin describes the last promotion of this cluster.
 	Origin Origin `json:"origin,omitzero"`
+	// Timeline says where the history is. A cluster that follows has that of its primary. Use Node.timeline to read it.
+	Timeline Timeline `json:"timeline,omitzero"`
 	// Copies counts the ends of the role Copying. Each one restarts the nodes.
 	Copies uint64 `json:"copies,omitempty"`
 	// UsedIDs is the highest value of the catalog's counter before rows were discarded.
@@ -78,7 +85,8 @@ type State struct {
 
 // Work is the progress of a cluster that follows.
 type Work struct {
-	// Invariant: the rows of a Standby at At are those of the primary at Moment. While Copying, At only provides a catalog for log-ins.
+	// Invariant: the rows of a Standby at At are those of the primary at Moment. While Copying, At has the cluster's own last rows.
+	// They are served during a rewind. During a full copy, they only provide a catalog for log-ins.
 	At hlc.Timestamp `json:"at,omitempty"`
 	// Target is the latest timestamp of the primary from which rows may have been written.
 	Target hlc.Timestamp `json:"target,omitempty"`
@@ -97,6 +105,8 @@ type Origin struct {
 	At      hlc.Timestamp `json:"at"`
 	// Planned says that Cluster has acknowledged no write after Moment.
 	Planned bool `json:"planned"`
+	// Unfenced says that Cluster did not answer during a forced promotion, so it may still accept writes.
+	Unfenced bool `json:"unfenced,omitempty"`
 	// Since is the timestamp from which all snapshots are consistent.
 	Since hlc.Timestamp `json:"since"`
 }

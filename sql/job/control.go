@@ -90,12 +90,15 @@ func (r *Runner) put(ctx context.Context, txn catalog.Txn, protected hlc.Timesta
 	if err := txn.Put(ctx, key, j.Encode()); err != nil || j.Protected == protected {
 		return err
 	}
-	key, value := r.cfg.Protection("job/"+strconv.FormatUint(j.ID, 10), j.Protected)
+	key, value := r.cfg.Protection(j.ProtectionName(), j.Protected)
 	if j.Protected == 0 {
 		return txn.Delete(ctx, key)
 	}
 	return txn.Put(ctx, key, value)
 }
+
+// ProtectionName returns the name under which the job keeps the versions since State.Protected.
+func (j *Job) ProtectionName() string { return "job/" + strconv.FormatUint(j.ID, 10) }
 
 // Change lets fn modify an unfinished job in the transaction of coll. After the commit, the present Run of the job cannot save
 // anything. It is cancelled, and a new one begins if the job is still running. The caller checks privileges.
@@ -106,10 +109,13 @@ func (r *Runner) Change(ctx context.Context, coll *catalog.Collection, id uint64
 
 // Cancel cancels a job in a separate transaction.
 func (r *Runner) Cancel(ctx context.Context, id uint64) error {
+	return r.Edit(ctx, id, func(j *Job) error { return j.SetStatus(Cancelling) })
+}
+
+// Edit is like Change, with a separate transaction.
+func (r *Runner) Edit(ctx context.Context, id uint64, fn func(*Job) error) error {
 	defer r.q.wakeRunner()
-	return r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error {
-		return r.change(ctx, txn, id, func(j *Job) error { return j.SetStatus(Cancelling) })
-	})
+	return r.q.db.Run(ctx, func(ctx context.Context, txn catalog.Txn) error { return r.change(ctx, txn, id, fn) })
 }
 
 func (r *Runner) change(ctx context.Context, txn catalog.Txn, id uint64, fn func(*Job) error) error {
@@ -193,8 +199,18 @@ func (r *Runner) pauseForeign(j *Job) {
 	}
 }
 
-// Unfinished returns the jobs that have not ended, except for those of schema changes.
+// Unfinished returns the jobs that have not ended, except for those of schema changes. On a standby, it also omits the schedules and
+// change feeds of the primary, which would raise alarms as paused ones.
 func (r *Runner) Unfinished(ctx context.Context) ([]*Job, error) {
+	jobs, err := r.stored(ctx)
+	if r.cfg.Suspended() {
+		jobs = slices.DeleteFunc(jobs, func(j *Job) bool { return j.Kind == Schedule || j.Kind == Changefeed })
+	}
+	return jobs, err
+}
+
+// stored is like Unfinished, but omits no schedule or change feed.
+func (r *Runner) stored(ctx context.Context) ([]*Job, error) {
 	jobs, err := r.q.scan(ctx, unfinished)
 	jobs = slices.DeleteFunc(jobs, func(j *Job) bool { return j.Kind.SchemaChange() })
 	for _, j := range jobs {
