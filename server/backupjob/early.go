@@ -13,6 +13,9 @@ import (
 // schedule would keep the disks full until 11:00. Ignoring the protection would leave a gap in the backups. So the schedule makes its
 // next backup early, in two cases: 'spanlite range reclaim' asks for it (CatchUp), or a disk is full (awaitDue).
 //
+// A schedule also backs up early after a switch to the standby. Only the former primary has the changes up to the switch, and an
+// operator often switches in order to stop that cluster.
+//
 // An early backup must be quick, so it does not copy again what the archive has:
 //
 //	              10:00                 10:10             11:00
@@ -81,7 +84,7 @@ func (s *scheduleRun) awaitDue(ctx context.Context, p ScheduleProgress, next tim
 	for {
 		now := s.b.Clock.Now()
 		switch {
-		case p.Wanted > p.Backup, now.Sub(p.Backup) >= fullDiskAge && s.b.DiskFull():
+		case p.Wanted > p.Backup, s.b.History.End(p.Backup) != hlc.Max, now.Sub(p.Backup) >= fullDiskAge && s.b.DiskFull():
 			return true, nil
 		case next.Sub(now.Time()) <= fullDiskPoll:
 			return false, s.sleepUntil(ctx, next)

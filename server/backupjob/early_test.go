@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv/changes"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/store"
 )
@@ -21,6 +22,7 @@ func TestFullDiskAdvancesBackup(t *testing.T) {
 			began := time.Now()
 			s := scheduleRun{b: &Service{
 				Clock:    hlc.NewClock(func() int64 { return time.Now().UnixMicro() }, 0),
+				History:  changes.Local{},
 				DiskFull: func() bool { return time.Since(began) >= fullAfter },
 			}}
 			s.Full = "@daily"

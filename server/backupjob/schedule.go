@@ -411,6 +411,9 @@ func (s *scheduleRun) archive(ctx context.Context, after, wanted hlc.Timestamp) 
 		if wanted > after {
 			due = min(due, wanted)
 		}
+		if end := s.b.History.End(after); end < due { // the former primary may stop soon (early.go)
+			due = end.Add(time.Microsecond)
+		}
 		if err := s.sleepUntil(ctx, due.Add(archiveLag).Time()); err != nil {
 			return err
 		}
