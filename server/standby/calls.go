@@ -132,13 +132,8 @@ func (n *Node) follow(ctx context.Context, req FollowRequest) error {
 	if err != nil {
 		return fmt.Errorf("the primary must be reachable at its advertised addresses: %w", err)
 	}
-	// A partner has the rows already. It must be able to follow after a switch, and while the two clusters get their keys.
-	if was.Partner == "" && c.Encrypted && own.Plain && !req.AllowUnencrypted {
-		return errors.New("the primary is encrypted, but this cluster would store its rows as plain text: " +
-			"restart each node with --encryption-key-file, or accept plain text with 'standby follow --allow-unencrypted'")
-	}
 	own.Moment, own.LagMax = moment, req.LagMax
-	if moment, err = peer.Call[hlc.Timestamp](ctx, n.link.send, addr, callAttach, own); err != nil {
+	if moment, err = peer.Call[hlc.Timestamp](ctx, n.link.send, addr, callAttach, attachRequest{*own, req.AllowUnencrypted}); err != nil {
 		return err
 	}
 	_, err = n.change(ctx, func(s *State) error {
@@ -224,7 +219,7 @@ func (n *Node) checkPrepared(ctx context.Context) error {
 }
 
 func (n *Node) promote(ctx context.Context, force bool) error {
-	_, err := n.change(ctx, func(s *State) error {
+	_, err := n.update(ctx, func(ctx context.Context, t catalog.Txn, s *State) error {
 		switch now := n.cfg.Clock.Now(); {
 		case s.Role == Promoting:
 		case s.Role == Standby && force:
@@ -240,6 +235,8 @@ func (n *Node) promote(ctx context.Context, force bool) error {
 			}
 			s.Timeline = n.timeline(s).broken(n.cfg.Cluster, now) // the other cluster may have served the readers meanwhile
 			s.Role, s.Term, s.Origin = Primary, max(s.Term+1, n.superseded.Load()+1, now), Origin{Since: s.Origin.Since}
+			own := n.cfg.Cluster.String()
+			return adoptReaders(ctx, t, Origin{Cluster: own}, own, false)
 		default:
 			return fmt.Errorf("the role of the cluster at --host is %s, not standby", s.Role)
 		}
@@ -262,7 +259,13 @@ func (n *Node) forget(ctx context.Context, _ peer.None) error {
 	return n.announce(ctx)
 }
 
-func (n *Node) handleAttach(ctx context.Context, c Card) (hlc.Timestamp, error) {
+// attachRequest has the Card of a standby, and FollowRequest.AllowUnencrypted.
+type attachRequest struct {
+	Card
+	AllowUnencrypted bool `json:"allow_unencrypted,omitempty"`
+}
+
+func (n *Node) handleAttach(ctx context.Context, c attachRequest) (hlc.Timestamp, error) {
 	if back, _, err := n.link.find(ctx, c.Nodes); err != nil || back.Cluster != c.Cluster {
 		return 0, fmt.Errorf("the primary cannot reach the standby at %v: %w", c.Nodes, cmp.Or(err, errors.New("another cluster answers")))
 	}
@@ -276,6 +279,11 @@ func (n *Node) handleAttach(ctx context.Context, c Card) (hlc.Timestamp, error) 
 		}
 		if s.Partner != "" && !c.Cluster.SameFamily(s.Partner) {
 			return fmt.Errorf("the primary already has the standby %s: run 'spanlite standby forget' on the primary first", s.Partner)
+		}
+		// A partner has the rows already. It must be able to follow after a switch, and while the two clusters get their keys.
+		if encrypted, _ := n.encryption(); encrypted && s.Partner == "" && c.Plain && !c.AllowUnencrypted {
+			return errors.New("the primary is encrypted, but the standby would store its rows as plain text: " +
+				"restart each node of the standby with --encryption-key-file, or accept plain text with 'standby follow --allow-unencrypted'")
 		}
 		s.Partner, s.Addrs, s.Moment, s.LagMax = c.Cluster.String(), c.Nodes, cmp.Or(c.Moment, now), c.LagMax
 		return nil

@@ -211,7 +211,7 @@ func (o *owner) copyAll(ctx context.Context, from remote) error {
 	}
 	return o.write(ctx, 0, func(ctx context.Context, w *writer) error {
 		if o.s.Resume == nil {
-			if err := w.clear(ctx); err != nil {
+			if err := w.clear(ctx, catalog.PastTxn{Sender: from, At: at}); err != nil {
 				return err
 			}
 		}
@@ -254,17 +254,30 @@ func (o *owner) discarding(ctx context.Context) (now catalog.PastTxn, err error)
 	return now, err
 }
 
-// clear deletes all rows that a primary provides. It leaves no tombstone on the keys of future tables.
-func (w *writer) clear(ctx context.Context) error {
+// clear deletes the replicated data before a full copy. It goes table by table, because one range tombstone would also cover tables that
+// are created later.
+//
+// The protections of slots and jobs get the primary's values instead. A copy can take hours, and a slot that has not passed the last
+// switch needs the history of this cluster during all that time.
+func (w *writer) clear(ctx context.Context, primary catalog.PastTxn) error {
 	now, err := w.o.discarding(ctx)
 	if err != nil {
 		return err
 	}
 	err = catalog.ScanAll(ctx, now, systemRows, func(key, _ []byte) error {
-		if !copied(key) {
+		switch {
+		case !copied(key):
 			return nil
+		case !jobProtections.Contains(key) && !slotProtections.Contains(key):
+			return w.set(ctx, key, nil)
 		}
-		return w.set(ctx, key, nil)
+		value, found, err := primary.Get(ctx, key, kv.LockNone)
+		if err != nil {
+			return err
+		} else if !found {
+			value = nil
+		}
+		return w.set(ctx, key, value)
 	})
 	for start := userTables.Start; start != nil && err == nil; {
 		var rows kv.Rows

@@ -143,6 +143,12 @@ func (o *owner) connect(ctx context.Context) (r remote, upTo hlc.Timestamp, err 
 		return r, 0, err
 	}
 	upTo, err = peer.Call[hlc.Timestamp](ctx, r.send, r.addr, callAdvance, o.n.card())
+	if err == nil && r.card.Role.Follows() {
+		// The node has heard of its cluster's promotion only between the two calls. The timeline of the first card lacks that promotion.
+		if r.card, _, err = r.link.find(ctx, []string{r.addr}); err != nil {
+			return r, 0, err
+		}
+	}
 	return r, upTo, cmp.Or(err, o.n.checkFormat(r.card))
 }
 
@@ -238,10 +244,7 @@ func (o *owner) advance(ctx context.Context, r remote, upTo hlc.Timestamp, last 
 	}
 	err = o.save(ctx, func(s *State) {
 		s.Moment, s.Work, s.Deadline, s.Addrs, s.Term = upTo, Work{At: at}, 0, r.card.Nodes, max(s.Term, r.card.Term)
-		s.PrimaryEncrypted = r.card.Encrypted
-		if !r.card.Role.Follows() { // otherwise the node has not heard of its cluster's promotion yet
-			s.Timeline = r.card.Timeline
-		}
+		s.Timeline, s.PrimaryEncrypted = r.card.Timeline, r.card.Encrypted
 		if last {
 			s.beginPromotion(at, true)
 		}

@@ -209,6 +209,72 @@ func TestSwitchWithoutFormerPrimary(t *testing.T) {
 	})
 }
 
+// TestEndOfFencePausesSubscriptions promotes a fenced cluster. The other cluster may have consumed changes of the publisher meanwhile.
+func TestEndOfFencePausesSubscriptions(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		a.run("defaultdb", "CREATE SUBSCRIPTION s CONNECTION 'host=publisher' PUBLICATION p WITH (connect = false)", "ALTER SUBSCRIPTION s ENABLE")
+		const status = "SELECT status FROM spanlite_jobs WHERE kind = 'subscription'"
+		require.Equal(t, []string{"running"}, a.run("defaultdb", status))
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		_, err := b.admin(1).Promote(b.ctx(), true)
+		require.NoError(t, err)
+		b.crash(1, false)
+		_, err = a.admin(1).Promote(a.ctx(), true)
+		require.NoError(t, err)
+		require.Equal(t, []string{"paused"}, a.run("defaultdb", status))
+	})
+}
+
+// TestScheduleBacksUpAfterSwitch stops the old primary soon after a switch, and long before the next backup or archive is due.
+func TestScheduleBacksUpAfterSwitch(t *testing.T) {
+	for _, options := range []string{"", " WITH (archive = '1h')"} {
+		Simulate(t, func(t *testing.T) {
+			a, b := newStandbyPair(t, 2, 1, 1)
+			a.run("defaultdb", "CREATE SCHEDULE s FOR BACKUP INTO '"+t.TempDir()+"' RECURRING '@every 2h' FULL BACKUP '@yearly'"+options)
+			a.awaitTrue("SELECT restorable_to IS NOT NULL FROM spanlite_backup_schedules")
+			require.NoError(t, b.follow(standby.FollowRequest{}))
+			before := a.run("defaultdb", "SELECT now()")[0]
+			b.takeOver()
+			b.run("defaultdb", "SELECT pg_sleep(10)")
+			a.crash(1, false)
+			b.awaitTrue("SELECT restorable_to > '" + before + "' FROM spanlite_backup_schedules")
+			reclaimed, err := b.admin(1).Reclaim(b.ctx(), 0)
+			require.NoError(t, err)
+			require.NotContains(t, reclaimed.HeldBy, "schedule")
+		})
+	}
+}
+
+// TestFullCopyKeepsHistoryOfSlot collects garbage on the former primary in the middle of a full copy. A slot has not passed the switch.
+func TestFullCopyKeepsHistoryOfSlot(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		a, b := newStandbyPair(t, 2, 1, 1)
+		r := &readers{t: t, states: map[string][]string{}}
+		a.run("defaultdb", "CREATE TABLE t (k int PRIMARY KEY)", "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+		r.step(a)
+		a.run("defaultdb", "CREATE TABLE wide AS SELECT repeat(md5(g::text), 30) v FROM generate_series(1, 3000) g", "UPDATE wide SET v = v || 'x'")
+		require.NoError(t, b.follow(standby.FollowRequest{}))
+		b.takeOver()
+		b.run("defaultdb", "SELECT pg_sleep(15)")
+		b.run("defaultdb", "SELECT pg_sleep(15)")
+		b.Net.Slow("n1", "abroad1", 200*time.Millisecond)
+		followed := make(chan error, 1)
+		go func() {
+			_, err := a.admin(1).Follow(t.Context(), standby.FollowRequest{Addrs: []string{b.addr(1)}, LagMax: time.Hour, Copy: true}, func(string) {})
+			followed <- err
+		}()
+		a.await(func(s standby.Status) bool { return s.Resume != nil })
+		b.Net.Partition([]string{"n1"}, []string{"abroad1"})
+		_, err := a.admin(1).Reclaim(a.ctx(), 0)
+		require.NoError(t, err)
+		b.Heal()
+		require.NoError(t, <-followed)
+		a.catchUp()
+		r.checkSlot(b, 1)
+	})
+}
+
 // TestSwitchEndsReadersOfBranch reads a slot of a branch that is behind a switch.
 func TestSwitchEndsReadersOfBranch(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
