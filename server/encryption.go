@@ -73,10 +73,11 @@ func needsKey(reason string) error {
 		"add --encryption-key-file or --encryption-key-command, or accept plain text with --allow-unencrypted", reason)
 }
 
-// checkPlainRestart refuses a plain store if most nodes of its cluster are encrypted. It runs before the node receives any rows.
+// checkPlainRestart refuses the last plain store of an encrypted cluster. It runs before the node receives any rows.
 //
-// One encrypted node is enough to refuse a new store (store.Store.Admit), but not an existing one. Otherwise, a power failure after
-// the first step of a rolling encryption would leave the cluster without a quorum.
+// One encrypted node is enough to refuse a new store (store.Store.Admit), but not an existing one. A power failure in the
+// middle of a rolling encryption restarts all nodes. If two plain nodes were refused then, a range with two of its three replicas on
+// them would have no quorum. For the same reason, a cluster of two nodes refuses neither.
 func (nw *network) checkPlainRestart() error {
 	if !nw.proc.cfg.onlyPlain() {
 		return nil
@@ -93,7 +94,7 @@ func (nw *network) checkPlainRestart() error {
 		r.State = records[r.Node].State
 		records[r.Node] = r
 	}
-	if encrypted, plain := liveness.CountEncrypted(slices.Collect(maps.Values(records))); encrypted > plain {
+	if encrypted, plain := liveness.CountEncrypted(slices.Collect(maps.Values(records))); plain == 1 && encrypted > 1 {
 		return needsKey(fmt.Sprintf("%d of the %d nodes of the cluster are encrypted", encrypted, encrypted+plain))
 	}
 	return nil

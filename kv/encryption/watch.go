@@ -8,8 +8,14 @@ import (
 	"github.com/spanlite/spanlite/kv/tick"
 )
 
-// watchInterval is the time between two checks of a source. A shorter one would load a key service, which each check calls.
-const watchInterval = time.Minute
+const (
+	// watchInterval is the time between two checks of a source. A shorter one would load a key service, which each check calls.
+	watchInterval = time.Minute
+	// A check fails only after checkAttempts failures in a row, with pauses of checkPause. So a key service that restarts raises no alarm.
+	checkAttempts, checkPause = 4, 10 * time.Second
+	// checkTimeout is the time after which a check counts as failed. It leaves room for a second attempt after a command has timed out.
+	checkTimeout = commandTimeout + 2*checkPause
+)
 
 var errHangs = errors.New("the key file or the key command does not answer")
 
@@ -32,7 +38,7 @@ func (e *FS) Watch(ctx context.Context, source Source, changed func(error)) {
 		// The read of a file cannot be interrupted. A hanging one must not delay the stop of the node, so Watch may abandon it.
 		result := make(chan error, 1)
 		go func() { result <- e.check(ctx, source) }()
-		for late := time.After(commandTimeout); result != nil; {
+		for late := time.After(checkTimeout); result != nil; {
 			select {
 			case err := <-result:
 				report(err)
@@ -46,14 +52,23 @@ func (e *FS) Watch(ctx context.Context, source Source, changed func(error)) {
 	}
 }
 
-// check returns an error if the store could not be opened with the keys of source.
+// check returns an error if the store could not be opened with the keys of source in any of several attempts.
 func (e *FS) check(ctx context.Context, source Source) error {
-	needed := e.ring.Load().storeKey
-	keys, err := source(ctx)
-	if err == nil {
-		_, err = findKey(keys, needed.id())
+	for attempt := 1; ; attempt++ {
+		needed := e.ring.Load().storeKey
+		keys, err := source(ctx)
+		if err == nil {
+			_, err = findKey(keys, needed.id())
+		}
+		if err == nil || attempt == checkAttempts {
+			return err
+		}
+		select {
+		case <-time.After(checkPause):
+		case <-ctx.Done():
+			return err
+		}
 	}
-	return err
 }
 
 // KeyMissing reports whether the last check of Watch has failed. It is false if e is nil.

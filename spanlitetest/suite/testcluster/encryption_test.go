@@ -66,6 +66,38 @@ func TestEncryptionBelongsToCluster(t *testing.T) {
 	})
 }
 
+// TestRollingEncryptionKeepsQuorum restarts a plain node when three of five nodes have keys. A range can have two of its three replicas on
+// the plain nodes, so it needs them after a power failure.
+func TestRollingEncryptionKeepsQuorum(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var flags flagsOfNodes
+		c := cluster.Start(t, cluster.Options{Nodes: 5, Config: flags.apply})
+		for node, change := range []func(*server.Config){withKey, withKey, withKey, withoutKey} {
+			flags.Store(node+1, change)
+			require.NoError(t, c.Stop(node+1))
+			require.NoError(t, c.Restart(t.Context(), node+1))
+		}
+	})
+}
+
+// TestBriefFailureOfKeyService fails two checks in a row, and then no more.
+func TestBriefFailureOfKeyService(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		var failures atomic.Int32
+		c := cluster.Start(t, cluster.Options{Nodes: 1, Config: func(_ int, cfg *server.Config) {
+			cfg.Encryption.Key = func(context.Context) ([]encryption.Key, error) {
+				if failures.Add(-1) >= 0 {
+					return nil, fs.ErrPermission
+				}
+				return []encryption.Key{{1}}, nil
+			}
+		}})
+		for failures.Store(2); failures.Load() >= 0; time.Sleep(5 * time.Second) {
+			awaitProblem(t, c, 1, time.Second, "")
+		}
+	})
+}
+
 func TestLostStoreKeyIsNoticed(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		var source atomic.Value
@@ -103,5 +135,8 @@ func TestStandbyNeedsKey(t *testing.T) {
 		for _, site := range []*standbySite{a, b} {
 			site.await(func(s standby.Status) bool { return s.Exposed })
 		}
+		require.NoError(t, a.admin(1).ForgetStandby(a.ctx()))
+		_, err = b.admin(1).Follow(b.ctx(), req, func(string) {})
+		require.ErrorContains(t, err, refusal, "a forgotten standby needs a new permission")
 	})
 }
