@@ -61,9 +61,9 @@ func (f *folder) adoptKey(storeKeys []encryption.Key) error {
 	return errors.Join(f.encrypted.Rotate(storeKeys), storage.SyncDir(f.fs, f.dir), lock.Close())
 }
 
-// onlyPlain reports whether the node must refuse the rows of an encrypted cluster. A gateway node stores no rows, and always encrypts
+// refusesEncryptedRows reports whether the node must refuse the rows of an encrypted cluster. A gateway node stores no rows, and always encrypts
 // its temporary files.
-func (c *Config) onlyPlain() bool {
+func (c *Config) refusesEncryptedRows() bool {
 	return c.Encryption.Key == nil && !c.Encryption.Optional && !c.Gateway
 }
 
@@ -79,7 +79,7 @@ func needsKey(reason string) error {
 // middle of a rolling encryption restarts all nodes. If two plain nodes were refused then, a range with two of its three replicas on
 // them would have no quorum. For the same reason, a cluster of two nodes refuses neither.
 func (nw *network) checkPlainRestart() error {
-	if !nw.proc.cfg.onlyPlain() {
+	if !nw.proc.cfg.refusesEncryptedRows() {
 		return nil
 	}
 	saved, err := liveness.Saved(nw.disk.engine)

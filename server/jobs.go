@@ -113,7 +113,7 @@ func (g *gateway) omittedFromBackups(ctx context.Context) (list []string, err er
 		return nil, err
 	}
 	for _, j := range jobs {
-		if j.Kind == job.Schedule || j.Kind == job.Changefeed {
+		if j.Kind.ReadsHistory() {
 			list = append(list, j.Kind.String()+" "+j.Description)
 		}
 	}

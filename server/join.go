@@ -189,7 +189,7 @@ func (j *joiner) tryJoin(ctx context.Context) (a *admission, problems []string, 
 		}
 		callCtx, cancel := context.WithTimeout(ctx, joinTimeout)
 		reply, err := j.dialer.Join(callCtx, addr, store.JoinRequest{
-			Record: j.record(), Name: j.cfg.ClusterName, Supported: j.cfg.MaxVersion, OnlyPlain: j.cfg.onlyPlain(),
+			Record: j.record(), Name: j.cfg.ClusterName, Supported: j.cfg.MaxVersion, RefusesEncryptedRows: j.cfg.refusesEncryptedRows(),
 		})
 		cancel()
 		if ctx.Err() != nil {

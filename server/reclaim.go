@@ -20,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/settings"
 )
 
@@ -100,12 +101,12 @@ func (g *gateway) describeHolder(ctx context.Context, name, transaction string) 
 	switch kind {
 	case "snapshots":
 		return cmp.Or(transaction, "a long transaction on "+rest)
-	case "slot":
-		slot, _, _ := strings.Cut(rest, "/")
-		return "the replication slot " + slot
+	case slot.ProtectionKind:
+		slotName, _, _ := strings.Cut(rest, "/")
+		return "the replication slot " + slotName
 	case "standby":
 		return "the standby cluster"
-	case "job":
+	case job.ProtectionKind:
 		schedules, _ := g.backups.Schedules(ctx) // without them, the number of the job must do
 		for _, s := range schedules {
 			if fmt.Sprint(s.Job) == rest {

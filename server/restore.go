@@ -40,7 +40,7 @@ func Restore(ctx context.Context, cfg Config, from *backup.Snapshot, progress fu
 	if err := cfg.Validate(); err != nil {
 		return 0, err
 	}
-	if from.Encrypted() && cfg.onlyPlain() {
+	if from.Encrypted() && cfg.refusesEncryptedRows() {
 		return 0, needsKey("the backup is from an encrypted cluster")
 	}
 	cfg.CertsDir, cfg.MaxConnections = "", 0 // nobody connects

@@ -223,7 +223,7 @@ var mayImport = []struct{ pkg, may string }{
 	{"server/schemalock", "kv sql/catalog sql/catalog/lease sql/sqlstate server/peer sql/schemachange/change"},
 	{"server/clusterwatch", "kv kv/liveness kv/placement server/events"},
 	{"server/backupjob", "kv kv/branch kv/changes kv/liveness kv/storage server/backup server/events server/objectstore server/peer sql/catalog sql/guard sql/job sql/job/crontab sql/schemachange/change sql/schemachange/clone sql/sqlstate sql/utility sql/secret"},
-	{"server/standby", "kv kv/branch kv/changes kv/liveness kv/rpc kv/storage server/backup server/backupjob server/events server/peer sql/catalog sql/catalog/lease sql/job sql/secret sql/sqlstate"},
+	{"server/standby", "kv kv/branch kv/changes kv/liveness kv/rpc kv/storage server/backup server/backupjob server/events server/peer sql/catalog sql/catalog/lease sql/job sql/replication/slot sql/secret sql/sqlstate"},
 	{"server/clock", "kv kv/replica kv/storage kv/timesync server/doctor server/events server/peer sql/sqlstate"},
 	{"server/locks", "kv kv/dist kv/liveness server/peer txn txn/locktable"},
 	{"server/retention", "kv kv/liveness kv/storage kv/store sql/catalog sql/observe sql/session sql/settings"},

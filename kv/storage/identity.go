@@ -33,7 +33,7 @@ func (c ClusterID) Successor() ClusterID {
 }
 
 // SameFamily reports whether the id with the text other has the family of c.
-func (c ClusterID) SameFamily(other string) bool { return strings.HasSuffix(other, c.Family()) }
+func (c ClusterID) SameFamily(other string) bool { return SameFamily(c.String(), other) }
 
 // SameFamily is like ClusterID.SameFamily, for the texts of two ids.
 func SameFamily(a, b string) bool { return len(a) > 2*familyAt && strings.HasSuffix(b, a[2*familyAt:]) }

@@ -18,8 +18,8 @@ type JoinRequest struct {
 	Name string `json:"name,omitempty"`
 	// Supported is the highest version that the node supports.
 	Supported clusterversion.Version `json:"supported"`
-	// OnlyPlain says that the node must not join a cluster with an encrypted node, because it would store the rows as plain text.
-	OnlyPlain bool `json:"only_plain,omitempty"`
+	// RefusesEncryptedRows says that the node must not join a cluster with an encrypted node, because it would store the rows as plain text.
+	RefusesEncryptedRows bool `json:"refuses_encrypted_rows,omitempty"`
 }
 
 // JoinReply has what a new node stores in its engine, and the records of all nodes.
@@ -28,7 +28,7 @@ type JoinReply struct {
 	Format   clusterversion.Version `json:"format"`
 	Active   clusterversion.Version `json:"active"` // the cluster version
 	Nodes    []liveness.Record      `json:"nodes"`
-	// NeedsKey refuses a request with OnlyPlain. The other fields are then empty. It is no error, because a node retries after errors.
+	// NeedsKey refuses a request with RefusesEncryptedRows. The other fields are then empty. It is no error, because a node retries after errors.
 	NeedsKey bool `json:"needs_key,omitempty"`
 }
 
@@ -45,7 +45,7 @@ func (s *Store) Admit(ctx context.Context, req *JoinRequest) (*JoinReply, error)
 	if name := s.id.ClusterName(); req.Name != "" && req.Name != name {
 		return nil, fmt.Errorf("the cluster is %q, not %q", name, req.Name)
 	}
-	if encrypted, _ := liveness.CountEncrypted(s.cfg.Registry.Records()); req.OnlyPlain && encrypted > 0 {
+	if encrypted, _ := liveness.CountEncrypted(s.cfg.Registry.Records()); req.RefusesEncryptedRows && encrypted > 0 {
 		return &JoinReply{NeedsKey: true}, nil
 	}
 	node, st, err := s.cfg.Registry.AllocateNode(ctx, c.Sender)

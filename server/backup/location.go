@@ -187,8 +187,8 @@ func (l *Location) BelongsTo(cluster string) error {
 	return nil
 }
 
-// Adopt passes the location to the new id that a recovery has given to its cluster. The earlier layers stay restorable, but only a
-// full layer can follow them. The former id can never write again. Nothing else may use l during the call.
+// Adopt passes the location to the new id that a recovery or a forced promotion has given to its cluster. The earlier layers stay
+// restorable, but only a full layer can follow them. The former id can never write again. Nothing else may use l during the call.
 func (l *Location) Adopt(ctx context.Context, cluster string) error {
 	if slices.Contains(l.label.Earlier, cluster) {
 		return l.BelongsTo(cluster)

@@ -226,7 +226,7 @@ func BelongsInBackup(key keys.Key, value []byte) bool {
 		return false
 	case table == catalog.SysJobs:
 		j, err := job.Decode(key, value)
-		return err != nil || j.Kind != job.Backup && j.Kind != job.Schedule && j.Kind != job.Restore && j.Kind != job.Changefeed
+		return err != nil || !j.Kind.StaysInCluster() && !j.Kind.ReadsHistory()
 	}
 	return !slices.Contains(tablesOfThisCluster, table)
 }

@@ -51,6 +51,9 @@ func (n *Node) timeline(s *State) Timeline {
 	if s.Role.Follows() || last.Cluster == own {
 		return t
 	}
+	// After a fork, the original still writes to the locations. So the fork takes its own ID, whose family no location accepts.
+	// After a recovery, a schedule must adopt its location, which needs the family of t.ID and a new first half. That half comes from the
+	// cluster's new ID and is not random, because each node computes this result without storing it.
 	id := own
 	if own.SameFamily(last.Cluster.String()) {
 		id = own.InFamilyOf(t.ID)
@@ -66,13 +69,14 @@ func (t Timeline) promoted(own storage.ClusterID, from Origin, forgotten bool) T
 		parts[last].UpTo = from.Moment
 		return Timeline{t.ID, parts[max(0, len(parts)-partsMax):]}
 	}
-	if forgotten {
+	if forgotten { // both clusters go on, so this one gets a new family, and can never adopt a location of the other
 		rand.Read(t.ID[:]) // never fails
 	}
 	return t.broken(own, from.Since)
 }
 
-// broken returns a timeline that begins after a timestamp.
+// broken returns a timeline that begins after a timestamp. The new first half of its ID ends the slots, which may have seen lost
+// transactions. The family stays, so a schedule can adopt its location and lock the old primary out.
 func (t Timeline) broken(own storage.ClusterID, after hlc.Timestamp) Timeline {
 	return Timeline{t.ID.Successor(), []Part{{own, after, hlc.Max}}}
 }

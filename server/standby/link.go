@@ -211,7 +211,7 @@ func decodeRead(reply []byte, b *kv.Batch) error {
 	return cmp.Or(err, result)
 }
 
-// handleRead answers remote.Send.
+// handleRead answers remote.read. A standby reads the rows of its primary, and a primary reads the history of the former one.
 func (n *Node) handleRead(ctx context.Context, payload []byte) ([]byte, error) {
 	payload, ok := bytes.CutPrefix(payload, n.cfg.Cluster[:])
 	if !ok {
@@ -222,7 +222,7 @@ func (n *Node) handleRead(ctx context.Context, payload []byte) ([]byte, error) {
 		return nil, err
 	}
 	if b.Txn != nil || slices.ContainsFunc(b.Ops, func(o kv.Op) bool { return o.Kind.IsWrite() }) {
-		return nil, errors.New("a standby only reads")
+		return nil, errors.New("the other cluster may only read")
 	}
 	if err := n.cfg.Clock.WaitUntil(ctx, b.ReadTS); err != nil {
 		return nil, err

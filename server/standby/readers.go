@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/replication/slot"
 )
 
 // Slots, change feeds and backup schedules are the readers of the history. A backup omits their rows, but a standby copies them. It also
@@ -19,25 +20,25 @@ import (
 
 var (
 	jobs            = catalog.SystemSpan(catalog.SysJobs)
-	jobProtections  = protections("job/")
-	slotProtections = protections("slot/")
+	jobProtections  = protections(job.ProtectionKind)
+	slotProtections = protections(slot.ProtectionKind)
 	// readerRows has the rows of the readers, in key order.
 	readerRows = []keys.Span{jobProtections, slotProtections, jobs, catalog.SystemSpan(catalog.SysSlots)}
 )
 
-func protections(prefix string) keys.Span {
-	key, _ := liveness.LastingProtection(prefix, 0)
+func protections(kind string) keys.Span {
+	key, _ := liveness.LastingProtection(kind+"/", 0)
 	return keys.Span{Start: key, End: keys.PrefixEnd(key)}
 }
 
 // copied reports whether a standby gets the values of a key from its primary.
 func copied(key keys.Key) bool { return copiedRow(key, nil) }
 
-// copiedRow is like copied, but also excludes the jobs of single backups and restores. They end with the session that waits for them.
+// copiedRow is like copied, but also excludes the jobs that stay in their cluster.
 func copiedRow(key keys.Key, value []byte) bool {
 	if jobs.Contains(key) {
 		j, err := job.Decode(key, value)
-		return err != nil || j.Kind != job.Backup && j.Kind != job.Restore
+		return err != nil || !j.Kind.StaysInCluster()
 	}
 	return backupjob.BelongsInBackup(key, value) || slices.ContainsFunc(readerRows, func(s keys.Span) bool { return s.Contains(key) })
 }
@@ -65,7 +66,7 @@ func adoptReaders(ctx context.Context, t catalog.Txn, from Origin, cluster strin
 		if err != nil {
 			return err
 		}
-		if forgotten && (j.Kind == job.Schedule || j.Kind == job.Changefeed) {
+		if forgotten && j.Kind.ReadsHistory() {
 			return t.Delete(ctx, key)
 		}
 		protection, _ := liveness.LastingProtection(j.ProtectionName(), 0)

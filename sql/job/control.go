@@ -97,8 +97,11 @@ func (r *Runner) put(ctx context.Context, txn catalog.Txn, protected hlc.Timesta
 	return txn.Put(ctx, key, value)
 }
 
+// ProtectionKind is the part of each ProtectionName before the slash.
+const ProtectionKind = "job"
+
 // ProtectionName returns the name under which the job keeps the versions since State.Protected.
-func (j *Job) ProtectionName() string { return "job/" + strconv.FormatUint(j.ID, 10) }
+func (j *Job) ProtectionName() string { return ProtectionKind + "/" + strconv.FormatUint(j.ID, 10) }
 
 // Change lets fn modify an unfinished job in the transaction of coll. After the commit, the present Run of the job cannot save
 // anything. It is cancelled, and a new one begins if the job is still running. The caller checks privileges.
@@ -204,7 +207,7 @@ func (r *Runner) pauseForeign(j *Job) {
 func (r *Runner) Unfinished(ctx context.Context) ([]*Job, error) {
 	jobs, err := r.stored(ctx)
 	if r.cfg.Suspended() {
-		jobs = slices.DeleteFunc(jobs, func(j *Job) bool { return j.Kind == Schedule || j.Kind == Changefeed })
+		jobs = slices.DeleteFunc(jobs, func(j *Job) bool { return j.Kind.ReadsHistory() })
 	}
 	return jobs, err
 }

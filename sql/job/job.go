@@ -153,6 +153,13 @@ func (k Kind) SchemaChange() bool { return k < Backup }
 // Pausable reports whether jobs of this kind can be paused. The others only delete data, and evaluate nothing that a user has written.
 func (k Kind) Pausable() bool { return k == Index || k == Constraint || !k.SchemaChange() }
 
+// ReadsHistory reports whether jobs of this kind send the changes of the cluster to a destination outside of it. A standby takes them over
+// at a switch. A backup omits them, because they hold the keys of their destinations.
+func (k Kind) ReadsHistory() bool { return k == Schedule || k == Changefeed }
+
+// StaysInCluster reports whether neither a backup nor a standby copies the jobs of this kind. They end with the session that waits for them.
+func (k Kind) StaysInCluster() bool { return k == Backup || k == Restore }
+
 // Flags say what happens at the end of a job. The values are stored, so they must not change.
 type Flags uint32
 

@@ -107,7 +107,10 @@ type Holder struct {
 // Active reports whether a session has the lease at the time now.
 func (s *Slot) Active(now hlc.Timestamp) bool { return now < s.HeldUntil }
 
-func (s *Slot) protection() string { return fmt.Sprintf("slot/%s/%d", s.Name, s.Created) }
+// ProtectionKind is the part before the first slash in the name under which a slot keeps its history.
+const ProtectionKind = "slot"
+
+func (s *Slot) protection() string { return fmt.Sprintf("%s/%s/%d", ProtectionKind, s.Name, s.Created) }
 
 func key(name string) keys.Key { return append(catalog.SystemKey(catalog.SysSlots), name...) }
 
