@@ -171,7 +171,9 @@ func (c *cluster) startEncryption() {
 			}
 		}
 		if p.folder.encrypted != nil {
-			n.Status = p.folder.encrypted.Status()
+			if n.Status = p.folder.encrypted.Status(); p.folder.encrypted.KeyMissing() && !rotate {
+				n.Error = "the node can no longer read this key; its log says why"
+			}
 		} else if rotate && !p.cfg.Gateway {
 			n.Error = "the store is plain; restart the node with a key"
 		}

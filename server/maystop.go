@@ -11,6 +11,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/catchup"
 	"github.com/spanlite/spanlite/server/peer"
 )
@@ -55,7 +56,11 @@ func (a *admin) checkStop(ctx context.Context, node keys.NodeID) error {
 // handleApplied answers catchup.Call.
 func (a *admin) handleApplied(context.Context, none) (catchup.Report, error) {
 	drains := a.drainRequests.Load() > 0 || a.proc.draining.Load() // in this order, because a request sets draining before it ends
-	return catchup.Report{Serving: a.proc.ready.Load() && !drains && !a.store.Host().Liveness().Impaired(), Applied: a.store.Applied()}, nil
+	stores := a.store.Host().Liveness()
+	unwell := stores.Impaired() || stores.Health().Verdict(a.identity.Store).State == health.Sick
+	return catchup.Report{
+		Serving: a.proc.ready.Load() && !drains && !unwell, KeyMissing: a.proc.folder.encrypted.KeyMissing(), Applied: a.store.Applied(),
+	}, nil
 }
 
 // surveyReplicas finds out which replicas of the cluster are current.

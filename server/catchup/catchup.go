@@ -32,8 +32,10 @@ const (
 
 // Report is the answer of a node about itself.
 type Report struct {
-	// Serving is false while the node starts or drains, and while it is impaired.
+	// Serving is false while the node starts or drains, and while it is impaired or sick.
 	Serving bool `json:"serving"`
+	// KeyMissing says that the node can no longer read the key of its store, so it could not start again.
+	KeyMissing bool `json:"key_missing,omitempty"`
 	// Applied has the applied index of each replica that works.
 	Applied map[keys.RangeID]uint64 `json:"applied"`
 }
@@ -90,9 +92,13 @@ func (s *Survey) Behind() map[keys.NodeID]int {
 }
 
 // CheckStop returns an error if a range with a replica on a node has no majority of current replicas on other nodes that serve.
+// It also does so if the node has replicas and could not start again.
 func (s *Survey) CheckStop(node keys.NodeID) error {
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(s.reports)), func(n keys.NodeID) bool { return n != node && s.reports[n].Serving }) {
 		return errors.New("no other node serves clients: start or restart one first")
+	}
+	if r := s.reports[node]; r.KeyMissing && len(r.Applied) > 0 {
+		return fmt.Errorf("%s can no longer read the key of its store, so it could not start again; run 'spanlite doctor'", node)
 	}
 	lost, obstacles := 0, map[keys.NodeID]bool{}
 	for _, d := range s.ranges {
@@ -133,7 +139,7 @@ func (s *Survey) describe(nodes map[keys.NodeID]bool) string {
 		case !answered:
 			reasons = append(reasons, fmt.Sprintf("%s does not answer; start it, or decommission it if its store is lost", n))
 		case !report.Serving:
-			reasons = append(reasons, fmt.Sprintf("%s is starting, drained or impaired", n))
+			reasons = append(reasons, fmt.Sprintf("%s is starting, drained or impaired, or it is sick", n))
 		default:
 			reasons = append(reasons, fmt.Sprintf("%s is still catching up", n))
 		}
@@ -146,7 +152,7 @@ func (s *Survey) describe(nodes map[keys.NodeID]bool) string {
 // would keep each restarted one out of service.
 func (s *Survey) CheckReturned(node keys.NodeID, predecessors []keys.NodeID) error {
 	if !s.reports[node].Serving {
-		return fmt.Errorf("%s is starting, drained or impaired", node)
+		return fmt.Errorf("%s is starting, drained or impaired, or it is sick", node)
 	}
 	if n := s.Behind()[node]; n > 0 {
 		return fmt.Errorf("%s is still catching up in %d of %d ranges", node, n, len(s.ranges))

@@ -77,6 +77,13 @@ func TestCheckStop(t *testing.T) {
 	}
 }
 
+func TestNodeWithoutKeyMayNotStop(t *testing.T) {
+	s := survey(t, []keys.NodeID{1, 2, 3}, map[keys.NodeID]progress{1: {at: 100}, 2: {at: 100}, 3: {at: 100}})
+	s.reports[1] = Report{Serving: true, KeyMissing: true, Applied: s.reports[1].Applied}
+	require.ErrorContains(t, s.CheckStop(1), "could not start again")
+	require.NoError(t, s.CheckStop(2))
+}
+
 func TestCheckReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := survey(t, []keys.NodeID{1, 2, 3}, map[keys.NodeID]progress{1: {at: 100}, 2: {at: 10}, 4: {}})
