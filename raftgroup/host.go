@@ -113,7 +113,7 @@ func NewHost(cfg Config) (*Host, error) {
 			Persist:   func(state []byte) error { return log.Sync(log.SetBlob(livenessBlob, state)) },
 			Withdrawn: h.supportWithdrawn,
 			Lost:      h.supportLost, Gained: h.supportGained,
-			Impaired: h.Impaired, Report: h.completeReport, OnAnswer: h.health.NoteAnswer,
+			Impaired: h.Impaired, Report: h.completeReport, Shortest: h.health.Shortest, OnAnswer: h.health.NoteAnswer,
 			OnReport: func(from StoreID, r health.Report) { h.health.NoteReport(h.elapsed(), from, r) },
 			Payload:  cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
 			Fatal: h.onFatal,

@@ -13,8 +13,8 @@
 //  1. A peer's delay is the part of this time that the peer's past and its distance do not explain (peer.delay).
 //  2. A peer is slow in a period of about half a second if its delay is large, and four times that of a majority of the stores.
 //     So no store is slow if all of them are, or if the observer is.
-//  3. The observer suspects a peer that was slow in three of its last eight periods. So a single pause has no effect, however long
-//     it is. Each heartbeat lists the sender's suspects.
+//  3. The observer suspects a peer that was slow in three of its last eight periods, or very slow three times in 18 s. So a single
+//     pause has no effect, however long it is. Each heartbeat lists the sender's suspects.
 //  4. A store is Sick while most stores suspect it, or most stores of its region. Every store counts these votes itself.
 //
 // For example, the network of s1 begins to delay all messages by 300 ms. s2 finds s1 slow, because s3 answers in 1 ms. s3 finds

@@ -70,6 +70,7 @@ func (w *world) run(d time.Duration, roundTrip func(a, b keys.StoreID) time.Dura
 			m.Advance(w.now, &r)
 			for to, other := range w.monitors {
 				if took := roundTrip(from, to); to != from && took < silent {
+					r.Shortest = m.Shortest(to)
 					other.NoteReport(w.now, from, r)
 					m.NoteAnswer(to, took)
 				}
@@ -129,7 +130,25 @@ func TestOnePauseIsNoSickness(t *testing.T) {
 	for range 5 {
 		w.run(3*time.Second, lateBy(silent, 1))
 		require.Empty(t, w.run(2*beat, lateBy(3*time.Second, 1)))
-		require.Empty(t, w.run(5*time.Second, lateBy(0)))
+		require.Empty(t, w.run(10*time.Second, lateBy(0)))
+	}
+}
+
+func TestRegularPauses(t *testing.T) {
+	w := usual(3)
+	for range 4 {
+		w.run(2*beat, lateBy(400*ms, 1))
+		w.run(4*time.Second, lateBy(0))
+	}
+	require.Equal(t, Sick, w.monitors[2].Verdict(1).State)
+}
+
+func TestVerdictSurvivesRestarts(t *testing.T) {
+	w := usual(3)
+	for _, restarted := range (stores{3, 1, 2}) {
+		w.monitors[restarted] = newWorld(make([]Member, 3)...).monitors[restarted]
+		w.run(10*time.Second, lateBy(200*ms, 1))
+		require.Equal(t, stores{1}, w.run(beat, lateBy(200*ms, 1)))
 	}
 }
 

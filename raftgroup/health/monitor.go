@@ -44,6 +44,9 @@ type Report struct {
 	Backlog time.Duration
 	// Suspects has the stores that it finds slow.
 	Suspects []keys.StoreID
+	// Shortest is the shortest round trip to the receiver that the sender remembers, or zero. A judge that has restarted would otherwise
+	// take a sick store for a distant one.
+	Shortest time.Duration
 }
 
 // Member describes a store of the cluster.
@@ -115,6 +118,16 @@ func (m *Monitor) NoteReport(now time.Duration, from keys.StoreID, r Report) {
 	}
 }
 
+// Shortest returns Report.Shortest for a heartbeat to a store.
+func (m *Monitor) Shortest(to keys.StoreID) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if p := m.peers[to]; p != nil {
+		return p.shortest
+	}
+	return 0
+}
+
 // Advance updates the verdicts. It must be called before each heartbeat, with the report for it, and sets own.Suspects. It returns the
 // stores whose state has changed.
 func (m *Monitor) Advance(now time.Duration, own *Report) (changed []keys.StoreID) {
@@ -168,7 +181,7 @@ func (m *Monitor) endPeriodLocked(self *peer) {
 	for _, p := range m.peers {
 		p.previous, p.present = p.present, measures{}
 		if !p.heard(m.now) {
-			p.history, p.suspected = 0, false
+			p.history, p.attacks, p.suspected = 0, 0, false
 		}
 	}
 }

@@ -16,6 +16,9 @@ const (
 	roundTripMax    = 400 * time.Millisecond
 	// suspectPeriods is the number of slow periods, among the last eight, from which a store is suspected.
 	suspectPeriods = 3
+	// An attack is a delay of at least attackMin after a period that was not slow. A store is also suspected after suspectPeriods of
+	// them in 32 periods. This finds a process that stops for half a second every few seconds.
+	attackMin = 100 * time.Millisecond
 )
 
 // peer is a Monitor's knowledge of one store.
@@ -31,6 +34,8 @@ type peer struct {
 	// history has a bit for each of the last periods with an answer, which is set if the store was slow. Silence is no evidence: it is
 	// the matter of package storeliveness.
 	history uint8
+	// attacks is like history, but has only the periods in which an attack has begun.
+	attacks uint32
 	// suspected stays set until history is zero.
 	suspected bool
 	// slowest and pause are from the last slow period.
@@ -68,6 +73,9 @@ func (p *peer) noteAnswer(roundTrip time.Duration) {
 
 func (p *peer) noteReport(now time.Duration, r Report) {
 	p.report, p.reported = r, now
+	if r.Shortest > 0 {
+		p.shortest = min(cmp.Or(p.shortest, r.Shortest), r.Shortest)
+	}
 	p.present.diskDelay = max(p.present.diskDelay, r.DiskDelay)
 	p.present.pause = max(p.present.pause, r.Pause)
 	p.present.backlog = max(p.present.backlog, r.Backlog)
@@ -87,11 +95,14 @@ func (p *peer) delay(usual time.Duration, remote bool) delay {
 func (p *peer) notePeriod(d delay, slow bool) {
 	// The report of a backlog may arrive before the answers that it delays.
 	unexplained := delay{late: d.late - max(p.present.backlog, p.previous.backlog), disk: d.disk}
-	if p.history <<= 1; slow && unexplained.large() {
+	if p.history, p.attacks = p.history<<1, p.attacks<<1; slow && unexplained.large() {
+		if p.history&2 == 0 && unexplained.late >= attackMin {
+			p.attacks |= 1
+		}
 		p.history |= 1
 		p.slowest, p.pause = d, max(p.present.pause, p.previous.pause)
 	}
-	p.suspected = bits.OnesCount8(p.history) >= suspectPeriods || p.suspected && p.history != 0
+	p.suspected = max(bits.OnesCount8(p.history), bits.OnesCount32(p.attacks)) >= suspectPeriods || p.suspected && p.history != 0
 }
 
 // setSick applies the result of a vote. It reports whether the state has changed.

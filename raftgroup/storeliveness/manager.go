@@ -59,6 +59,7 @@ type Config struct {
 	// Report completes the report for the next heartbeats, which has only its Pause. Calls are not concurrent. On the other stores,
 	// OnReport receives the report. OnAnswer receives the round trip of each heartbeat that a store has answered. All may be nil.
 	Report   func(*health.Report)
+	Shortest func(to keys.StoreID) time.Duration // returns health.Report.Shortest
 	OnReport func(from keys.StoreID, r health.Report)
 	OnAnswer func(from keys.StoreID, roundTrip time.Duration)
 	// Payload returns additional bytes for the next heartbeat to a store. On that store, OnPayload receives them. Both may be
@@ -341,6 +342,11 @@ func (m *Manager) Beat() {
 	}
 	m.mu.Unlock()
 	for i := range beats {
+		if m.cfg.Shortest != nil {
+			own := *report
+			own.Shortest = m.cfg.Shortest(beats[i].to)
+			beats[i].m.Report = &own
+		}
 		if m.cfg.Payload != nil {
 			beats[i].m.Payload = m.cfg.Payload(beats[i].to)
 		}

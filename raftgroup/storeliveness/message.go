@@ -29,9 +29,9 @@ const (
 
 // Message is a message between the managers of two stores.
 //
-//	kind(1) epoch(8) until(8) stamp(8) echo(8) sent(8) [disk delay(2) pause(2) backlog(2) count(2) suspect(4)...] payload
+//	kind(1) epoch(8) until(8) stamp(8) echo(8) sent(8) [disk delay(2) pause(2) backlog(2) shortest(2) count(2) suspect(4)...] payload
 //
-// Integers are little-endian. The report is present if the kind has the bit hasReport. Its durations are in ms.
+// Integers are little-endian. The report is present if the kind has the bit hasReport. Its durations are rounded up to ms.
 type Message struct {
 	Kind  Kind
 	Epoch uint64
@@ -47,7 +47,7 @@ type Message struct {
 
 const (
 	messageHeader = 41
-	reportHeader  = 8
+	reportHeader  = 10
 	suspectSize   = 4
 	hasReport     = 0x80
 )
@@ -73,8 +73,8 @@ func (m *Message) AppendTo(dst []byte) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Echo))
 	dst = binary.LittleEndian.AppendUint64(dst, uint64(m.Sent))
 	if r := m.Report; r != nil {
-		for _, d := range []time.Duration{r.DiskDelay, r.Pause, r.Backlog} {
-			dst = binary.LittleEndian.AppendUint16(dst, uint16(min(d.Milliseconds(), math.MaxUint16)))
+		for _, d := range []time.Duration{r.DiskDelay, r.Pause, r.Backlog, r.Shortest} {
+			dst = binary.LittleEndian.AppendUint16(dst, uint16(min((d+time.Millisecond-1).Milliseconds(), math.MaxUint16)))
 		}
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Suspects)))
 		for _, id := range r.Suspects {
@@ -103,8 +103,8 @@ func (m *Message) Decode(b []byte) error {
 	if b[0]&hasReport != 0 {
 		field := func(i int) int { return int(binary.LittleEndian.Uint16(rest[2*i:])) }
 		duration := func(i int) time.Duration { return time.Duration(field(i)) * time.Millisecond }
-		m.Report = &health.Report{DiskDelay: duration(0), Pause: duration(1), Backlog: duration(2)}
-		count := field(3)
+		m.Report = &health.Report{DiskDelay: duration(0), Pause: duration(1), Backlog: duration(2), Shortest: duration(3)}
+		count := field(4)
 		if rest = rest[reportHeader:]; len(rest) < count*suspectSize {
 			return errUnknownForm
 		}
