@@ -82,7 +82,9 @@ func (n *Node) Start(start job.Start) {
 
 // Session returns n as the session of a statement.
 func (n *Node) Session() *change.Session {
-	asWritten := func(t *catalog.Table, stored string) string { return n.NewTxn().StoredText(t, &catalog.Expr{SQL: stored}) }
+	asWritten := func(t *catalog.Table, stored string) string {
+		return n.NewTxn().StoredText(t, &catalog.Expr{SQL: stored})
+	}
 	return &change.Session{Environment: n, Client: n, Databases: n, Emptied: func(catalog.ID) {}, Definition: asWritten}
 }
 
