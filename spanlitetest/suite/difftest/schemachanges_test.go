@@ -224,7 +224,10 @@ func sameFailure(sql string, want, got error) bool {
 	}
 	// PostgreSQL changes the definitions of all children before it reads rows. Spanlite completes one table after the other.
 	invalidRow := strings.HasPrefix(g.Code, "22") || strings.HasPrefix(g.Code, "23")
-	return w.Code == g.Code || invalidRow || severalActions.MatchString(sql) && !strings.HasPrefix(g.Code, "XX")
+	// A new type may fit neither a foreign key nor an expression that uses the column.
+	misfits := map[string]bool{w.Code: true, g.Code: true}
+	twoUsers := strings.Contains(sql, " type ") && misfits["42804"] && misfits["42883"]
+	return w.Code == g.Code || invalidRow || twoUsers || severalActions.MatchString(sql) && !strings.HasPrefix(g.Code, "XX")
 }
 
 func (r *schemaRound) requireSame(what string, want, got []string) {

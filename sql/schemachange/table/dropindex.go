@@ -63,7 +63,7 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 		if err := x.Catalog.Put(x.Ctx, t); err != nil {
 			return err
 		}
-		if err := dropIndexParts(x, t.ID, oid); err != nil {
+		if err := dropIndexParts(x, t.ID, oid, what, stmt.Cascade); err != nil {
 			return err
 		}
 	}

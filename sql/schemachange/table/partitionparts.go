@@ -425,8 +425,8 @@ func DropTriggerPart(x *change.Txn, id, trigger catalog.ID) error {
 	return dropTriggerPartsOf(x, id, trigger)
 }
 
-// dropIndexParts drops the parts of an index of a partitioned table.
-func dropIndexParts(x *change.Txn, id, index catalog.ID) error {
+// dropIndexParts drops the parts of an index of a partitioned table, and with cascade their users. what names the index in messages.
+func dropIndexParts(x *change.Txn, id, index catalog.ID, what string, cascade bool) error {
 	return eachPartition(x, id, func(_ *catalog.Table, part catalog.ID) error {
 		t, err := x.MutableTable(part)
 		if err != nil {
@@ -436,12 +436,15 @@ func dropIndexParts(x *change.Txn, id, index catalog.ID) error {
 		if i < 0 {
 			return nil
 		}
-		own := t.Indexes[i].OID
-		t.Indexes = slices.Delete(t.Indexes, i, i+1)
+		own := t.Indexes[i]
+		if err := dropKeyUsers(x, t, &own, what, x.DescribeIndex(t, &own), cascade); err != nil {
+			return err
+		}
+		RemovePart(t, change.IndexPart, own.OID)
 		if err := x.Catalog.Put(x.Ctx, t); err != nil {
 			return err
 		}
-		return dropIndexParts(x, part, own)
+		return dropIndexParts(x, part, own.OID, what, cascade)
 	})
 }
 

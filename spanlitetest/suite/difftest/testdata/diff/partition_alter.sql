@@ -111,3 +111,13 @@ select conrelid::regclass::text, conname, convalidated from pg_constraint where 
 -- ONLY also excludes the foreign key of a new column.
 create table barren (id int) partition by list (id);
 alter table only barren add a int references lax_ref;
+
+-- A foreign key to a partition depends on its part of the parent's index.
+create table indexed (id int) partition by list (id);
+create table indexed1 partition of indexed default;
+create unique index indexed_id on indexed (id);
+create table pointing (id int references indexed1 (id));
+drop index indexed_id;
+insert into pointing values (1);
+drop index indexed_id cascade;
+insert into pointing values (1);
