@@ -71,6 +71,25 @@ func TestDeadlocks(t *testing.T) {
 	}
 }
 
+// TestWaitingUpsertReservesNoOtherKey lets an upsert wait for its arbiter. The transaction for which it waits must still be able to
+// insert the same primary key.
+func TestWaitingUpsertReservesNoOtherKey(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := startNode(t, Config{})
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	const upsert = "INSERT INTO t VALUES (11, 1, 1) ON CONFLICT (k) DO UPDATE SET v = t.v + 1"
+	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, k int UNIQUE, v int); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0)")
+	b.must(ctx, "BEGIN; UPDATE t SET v = 1 WHERE id = 2")
+	a.must(ctx, "BEGIN; SET LOCAL spanlite.write_buffer_keys = 1; DELETE FROM t WHERE id = 1")
+	done := make(chan error, 1)
+	go func() { done <- b.exec(ctx, upsert) }()
+	a.awaitRows(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted", "[1]")
+	a.must(ctx, upsert+"; COMMIT")
+	require.NoError(t, <-done)
+	b.awaitRows(ctx, "SELECT id, v FROM t WHERE k = 1", "[11 2]")
+}
+
 // TestLockTable locks a table in each mode on one node, and tries all modes on another. The results must match PostgreSQL's table
 // of conflicts.
 func TestLockTable(t *testing.T) {

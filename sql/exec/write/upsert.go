@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"iter"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -198,12 +199,25 @@ func (to upsertTarget) keyLock(x *catalog.Index) txn.Locking {
 	return txn.ForUpdate
 }
 
+// arbitersFirst yields the keys of a new row, those of the arbiters first. An upsert must not reserve another key while it waits for an
+// arbiter's. The transaction for which it waits might insert the same row, and they would deadlock.
+func (to upsertTarget) arbitersFirst(ks []uniqueKey) iter.Seq[*uniqueKey] {
+	return func(yield func(*uniqueKey) bool) {
+		for _, arbiters := range [...]bool{true, false} {
+			for i := range ks {
+				if to.isArbiter(ks[i].index) == arbiters && !yield(&ks[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
 func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 	c, row, ks := to.clause, u.row, u.newKeys
 	u.checkedAt = o.r.ForeignWrites()
 	var taken []*uniqueKey // existing keys of other constraints than that of ON CONFLICT
-	for i := range ks {
-		k := &ks[i]
+	for k := range to.arbitersFirst(ks) {
 		value, ok, err := o.get(k.key, to.keyLock(k.index))
 		switch {
 		case err != nil:
