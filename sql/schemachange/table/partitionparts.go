@@ -432,11 +432,24 @@ func dropIndexParts(x *change.Txn, id, index catalog.ID, what string, cascade bo
 		if err != nil {
 			return err
 		}
-		i := slices.IndexFunc(t.Indexes, func(ix catalog.Index) bool { return ix.Parent == index })
-		if i < 0 {
+		var own catalog.Index
+		for ix := range t.AllIndexes {
+			if ix.Parent == index {
+				own = *ix
+			}
+		}
+		if own.Parent == 0 {
 			return nil
 		}
-		own := t.Indexes[i]
+		if own.Constraint != 0 { // the parent's index has adopted a key of the partition
+			key := "constraint " + own.Name + " on table " + x.Catalog.QualifiedName(x.Ctx, t.Head())
+			if !cascade {
+				return change.ErrDependents(what, []string{key + " depends on " + what})
+			}
+			x.NoteCascade([]string{"drop cascades to " + key})
+			drop := &ast.AlterAction{Kind: ast.DropConstraint, Name: own.Name, Cascade: true}
+			return ApplyActions(x, &ast.AlterTable{Actions: []*ast.AlterAction{drop}}, part, FromParent)
+		}
 		if err := dropKeyUsers(x, t, &own, what, x.DescribeIndex(t, &own), cascade); err != nil {
 			return err
 		}

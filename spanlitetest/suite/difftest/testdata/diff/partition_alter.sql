@@ -121,3 +121,13 @@ drop index indexed_id;
 insert into pointing values (1);
 drop index indexed_id cascade;
 insert into pointing values (1);
+
+-- The primary key of a partition can be its part of an index.
+alter table indexed1 add primary key (id);
+insert into indexed values (1);
+create unique index indexed_id on indexed (id);
+drop index indexed_id;
+drop index indexed_id cascade;
+insert into indexed values (1);
+select id from indexed;
+select conname from pg_constraint where conrelid = 'indexed1'::regclass;
