@@ -118,12 +118,15 @@ func (w *ward) placeLeases(start keys.Key) {
 	}
 }
 
+// wardThinkTime is no multiple of the cycle of a slow processor. Otherwise a client could always hit the moment at which it runs.
+const wardThinkTime = 130 * time.Millisecond
+
 func (w *ward) client(ctx context.Context, node, level int) {
 	text := fmt.Sprintf("BEGIN ISOLATION LEVEL %s; SELECT n FROM t WHERE id = %d; UPDATE t SET n = n + 1 WHERE id = %[2]d; COMMIT",
 		isolationLevels[level], 10*node+level)
 	for ; ctx.Err() == nil; pause(ctx, 100*time.Millisecond) {
 		s, err := testcluster.Connect(ctx, w.c, node)
-		for ; err == nil; pause(ctx, 100*time.Millisecond) {
+		for ; err == nil; pause(ctx, wardThinkTime) {
 			began := time.Now()
 			if _, err = s.Exec(ctx, text); err != nil {
 				s.Close(ctx)
