@@ -63,7 +63,7 @@ var ways = map[string]map[reflect.Type]string{
 	"The agent has its own, which holds nothing that a later statement can see.": {
 		state:     "Node Ctx Memory idleCatalog databaseSeen reserveWrites",
 		args:      "Agent",
-		txn:       "HeldBytes Calls",
+		txn:       "HeldBytes Begun Calls",
 		eval:      "Ctx Turn Clock Session Sequences System Routines TextSearch",
 		statement: "Outer Subqueries scratch",
 		parts:     "srv recorder variables access planner routines host routineHost",
