@@ -347,14 +347,18 @@ func (g *Group) reaches(m Member) bool {
 }
 
 // reachesQuorum reports whether this replica reaches most voters. In a joint configuration, it always returns true.
-func (g *Group) reachesQuorum() bool {
+func (g *Group) reachesQuorum() bool { return g.joint() || g.mostVoters(g.reaches) }
+
+// joint reports whether the group is between two configurations.
+func (g *Group) joint() bool { return slices.ContainsFunc(g.members, Member.isJoint) }
+
+// mostVoters reports whether a majority of the voters meets a condition. The configuration must not be joint.
+func (g *Group) mostVoters(meets func(Member) bool) bool {
 	balance := 0
 	for _, m := range g.members {
 		switch {
-		case m.isJoint():
-			return true
-		case m.Kind == Learner:
-		case g.reaches(m):
+		case !m.isVoter():
+		case meets(m):
 			balance++
 		default:
 			balance--

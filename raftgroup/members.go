@@ -139,7 +139,7 @@ func marshalChange(cc raftpb.ConfChangeV2) ([]byte, error) { return cc.Marshal()
 
 // checkChange returns an error if the changes are invalid.
 func (g *Group) checkChange(changes []MemberChange) error {
-	if g.changing || slices.ContainsFunc(g.members, func(m Member) bool { return m.isJoint() }) {
+	if g.changing || g.joint() {
 		return ErrChangePending
 	}
 	left := 0

@@ -23,8 +23,6 @@ const deposeAfter = 2 * time.Second
 // Health returns the verdicts on all stores. Its owner must tell it the members of the cluster.
 func (h *Host) Health() *health.Monitor { return h.health }
 
-func (h *Host) sick(id StoreID) bool { return h.health.Verdict(id).State == health.Sick }
-
 // completeReport implements storeliveness.Config.Report.
 func (h *Host) completeReport(r *health.Report) {
 	mean, synced := h.syncs.take()
@@ -93,22 +91,11 @@ func (g *Group) shed() {
 // have their leaders, and the calls of Refuse end. Called in the group's turn.
 func (g *Group) depose() {
 	leader := g.leader(g.lead).Store
-	if g.state != raft.StateFollower || !g.selfVoter() || !g.h.sick(leader) || g.h.sick(g.h.cfg.Store) {
+	if g.state != raft.StateFollower || !g.selfVoter() || !g.h.health.Sick(leader) || g.h.health.Sick(g.h.cfg.Store) {
 		return
 	}
-	balance := 0
-	for _, m := range g.members {
-		switch {
-		case m.isJoint():
-			return // a joint configuration ends soon
-		case m.Kind == Learner:
-		case g.h.StoreAlive(m.Store) && !g.h.sick(m.Store):
-			balance++
-		default:
-			balance--
-		}
-	}
-	if balance <= 0 {
+	healthy := func(m Member) bool { return g.h.StoreAlive(m.Store) && !g.h.health.Sick(m.Store) }
+	if g.joint() || !g.mostVoters(healthy) { // a joint configuration ends soon
 		return
 	}
 	g.h.liveness.Refuse(leader)

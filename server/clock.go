@@ -4,7 +4,6 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/timesync"
-	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // newSynchronizer returns the synchronizer of a node whose store is not open yet.
@@ -14,12 +13,10 @@ func newSynchronizer(c *cluster) *timesync.Synchronizer {
 		Send: func(to keys.StoreID) { c.store.Host().Liveness().Notify(to) },
 		View: func() timesync.View {
 			v := timesync.View{Regions: map[keys.StoreID]string{c.identity.Store: ""}, Ignored: map[keys.StoreID]bool{}}
-			for id, verdict := range c.store.Host().Liveness().Health().Verdicts() {
-				v.Ignored[id] = verdict.State == health.Sick
-			}
+			health := c.store.Host().Liveness().Health()
 			for _, r := range c.registry.Records() {
 				if r.State != liveness.Decommissioned {
-					v.Regions[r.Store], v.Ignored[r.Store] = r.Locality.Region(), v.Ignored[r.Store] || r.Gateway
+					v.Regions[r.Store], v.Ignored[r.Store] = r.Locality.Region(), r.Gateway || health.Sick(r.Store)
 				}
 			}
 			if r := c.store.Replica(keys.MetaRangeID); r != nil {

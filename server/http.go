@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/console/backend"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/server/standby"
@@ -171,7 +170,7 @@ func (g *gateway) health(ctx context.Context) error {
 		return p.notReady()
 	case p.draining.Load():
 		return errDraining
-	case g.cluster.store.Host().Liveness().Health().Verdict(g.cluster.identity.Store).State == health.Sick:
+	case g.cluster.store.Host().Liveness().Health().Sick(g.cluster.identity.Store):
 		return errors.New("this node is sick: it answers much more slowly than the other nodes; run 'spanlite doctor'")
 	}
 	if err := g.audit.Err(); err != nil {

@@ -11,7 +11,6 @@ import (
 
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
-	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/catchup"
 	"github.com/spanlite/spanlite/server/peer"
 )
@@ -57,7 +56,7 @@ func (a *admin) checkStop(ctx context.Context, node keys.NodeID) error {
 func (a *admin) handleApplied(context.Context, none) (catchup.Report, error) {
 	drains := a.drainRequests.Load() > 0 || a.proc.draining.Load() // in this order, because a request sets draining before it ends
 	stores := a.store.Host().Liveness()
-	unwell := stores.Impaired() || stores.Health().Verdict(a.identity.Store).State == health.Sick
+	unwell := stores.Impaired() || stores.Health().Sick(a.identity.Store)
 	return catchup.Report{
 		Serving: a.proc.ready.Load() && !drains && !unwell, KeyMissing: a.proc.folder.encrypted.KeyMissing(), Applied: a.store.Applied(),
 	}, nil

@@ -240,6 +240,9 @@ func (m *Monitor) Verdict(id keys.StoreID) Verdict {
 	return m.verdictLocked(id)
 }
 
+// Sick reports whether a store is in the state Sick.
+func (m *Monitor) Sick(id keys.StoreID) bool { return m.Verdict(id).State == Sick }
+
 func (m *Monitor) verdictLocked(id keys.StoreID) Verdict {
 	p := m.peers[id]
 	if p == nil || p.state == Well {
