@@ -180,6 +180,9 @@ func (t *Txn) UnlockKeysSince(ctx context.Context, ks [][]byte, seq uint32) erro
 // UnlockReads releases the locks that ReadKeys has taken for reads. The transaction must not have written these keys since. A key
 // keeps its lock if an earlier or a later request has asked for it, too.
 func (t *Txn) UnlockReads(ctx context.Context, reads []Read) error {
+	if len(reads) == 0 {
+		return nil
+	}
 	seqs, first := make(map[string]uint32, len(reads)), t.meta.Seq
 	for i := range reads {
 		if r := &reads[i]; r.Locked && r.seq != 0 {

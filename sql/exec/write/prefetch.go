@@ -1,6 +1,8 @@
 package write
 
 import (
+	"bytes"
+
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/txn"
@@ -86,6 +88,17 @@ func (p *prefetch) abandonRow() {
 		p.uses[i] = keyUnused
 	}
 	p.beginRow()
+}
+
+// takeUnused returns the reads whose locks no row has used. The caller becomes responsible for these locks.
+func (p *prefetch) takeUnused() (unused []txn.Read) {
+	for i, use := range p.uses {
+		if r := p.Reads[i]; use == keyUnused && r.Locked {
+			r.Key, r.Value, p.uses[i] = bytes.Clone(r.Key), nil, keyUsed
+			unused = append(unused, r)
+		}
+	}
+	return unused
 }
 
 // prefetchValid reports whether no function or trigger has written since the first fetch.
@@ -177,14 +190,8 @@ func (r *State) stopPrefetch() error {
 // endPrefetch is called at the end of a batch, with its error. It releases the unused locks, unless the statement fails.
 func (r *State) endPrefetch(err error) error {
 	p := &r.prefetch
-	unused := p.Reads[:0]
-	for i, use := range p.uses {
-		if use == keyUnused && p.Reads[i].Locked {
-			unused = append(unused, p.Reads[i])
-		}
-	}
-	if len(unused) > 0 && err == nil {
-		err = r.WithWrites().UnlockReads(r.Ctx, unused)
+	if err == nil {
+		err = r.WithWrites().UnlockReads(r.Ctx, p.takeUnused())
 	}
 	p.Release(r.Mem)
 	*p = prefetch{EarlyReads: p.EarlyReads, uses: p.uses[:0], lastUsed: p.lastUsed[:0]}

@@ -28,6 +28,8 @@ type upserter struct {
 	touched map[string]bool
 	// awaited is the key of the row for which the current upsert has waited last.
 	awaited []byte
+	// spare has the locks of the last prefetch that no row has used, if the commit can release them. A further batch releases them first.
+	spare []txn.Read
 }
 
 // resolveConflicts adds the ON CONFLICT clause of n to a pipeline.
@@ -59,10 +61,17 @@ const updatedXmax = 3
 
 // upsertSome prefetches the keys of rows, and upserts them as long as the prefetch lasts. A single row can do without it.
 func (o *upserter) upsertSome(rows []change) (done int, err error) {
+	if err := o.r.WithWrites().UnlockReads(o.r.Ctx, o.spare); err != nil {
+		return 0, err
+	}
+	o.spare = nil
 	if err = o.prefetch(rows); len(rows) == 1 || !o.r.prefetch.stopped {
 		for ; done < len(rows) && err == nil && (done == 0 || !o.r.prefetch.stopped); done++ {
 			err = o.upsert(&rows[done])
 		}
+	}
+	if w := o.p.root.w; o.r.Last && o.r.mayReadEarly(w.plan) && len(w.t.ForeignKeys) == 0 { // only a further batch could wait before the commit
+		o.spare = o.r.prefetch.takeUnused()
 	}
 	return done, o.r.endPrefetch(err)
 }
