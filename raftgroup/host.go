@@ -113,9 +113,8 @@ func NewHost(cfg Config) (*Host, error) {
 			Persist:   func(state []byte) error { return log.Sync(log.SetBlob(livenessBlob, state)) },
 			Withdrawn: h.supportWithdrawn,
 			Lost:      h.supportLost, Gained: h.supportGained,
-			Impaired: h.Impaired, Report: h.completeReport, Shortest: h.health.Shortest, OnAnswer: h.health.NoteAnswer,
-			OnReport: func(from StoreID, r health.Report) { h.health.NoteReport(h.elapsed(), from, r) },
-			Payload:  cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
+			Impaired: h.Impaired, Report: h.completeReport, Health: h.health,
+			Payload: cfg.LivenessPayload, OnPayload: cfg.OnLivenessPayload,
 			Fatal: h.onFatal,
 		}, log.Blobs()[livenessBlob])
 		if err != nil {

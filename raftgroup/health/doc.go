@@ -15,7 +15,8 @@
 //     So no store is slow if all of them are, or if the observer is.
 //  3. The observer suspects a peer that was slow in three of its last eight periods, or very slow three times in 18 s. So a single
 //     pause has no effect, however long it is. Each heartbeat lists the sender's suspects.
-//  4. A store is Sick while most stores suspect it, or most stores of its region. Every store counts these votes itself.
+//  4. A store is Sick while most stores suspect it, or most stores of its region. Every store counts these votes itself. If one store
+//     suspects it, those that get no answers from it vote against it too.
 //
 // For example, the network of s1 begins to delay all messages by 300 ms. s2 finds s1 slow, because s3 answers in 1 ms. s3 finds
 // the same. s1 suspects nobody, because both of its peers are equally slow. After two seconds, all three know that s1 is sick.

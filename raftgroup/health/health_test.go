@@ -134,6 +134,29 @@ func TestOnePauseIsNoSickness(t *testing.T) {
 	}
 }
 
+// TestCongestedLink stalls the connections of s1 to one judge, and then to both for some time.
+func TestCongestedLink(t *testing.T) {
+	w := usual(3)
+	stalled := func(a, b keys.StoreID) time.Duration {
+		if a+b == 3 {
+			return silent
+		}
+		return lateBy(300*ms, 1)(a, b)
+	}
+	require.Equal(t, stores{1}, w.run(2500*ms, stalled))
+	w.run(10*time.Second, lateBy(silent, 1))
+	require.True(t, w.monitors[2].Sick(1) && w.monitors[3].Sick(1))
+	w.run(amnesty, lateBy(silent, 1))
+	require.Empty(t, w.run(beat, lateBy(silent, 1)), "it is dead")
+}
+
+func TestCutOffJudgeDoesNotVote(t *testing.T) {
+	w := usual(5)
+	require.Empty(t, w.run(time.Minute, func(a, b keys.StoreID) time.Duration {
+		return cmp.Or(map[keys.StoreID]time.Duration{3: 300 * ms}[a+b], lateBy(silent, 5)(a, b))
+	}))
+}
+
 func TestRegularPauses(t *testing.T) {
 	w := usual(3)
 	for range 4 {

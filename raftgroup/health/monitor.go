@@ -42,8 +42,8 @@ type Report struct {
 	Pause time.Duration
 	// Backlog is the delay of its answers that its own load explains.
 	Backlog time.Duration
-	// Suspects has the stores that it finds slow.
-	Suspects []keys.StoreID
+	// Suspects has the stores that it finds slow. Unanswering has the other stores that have not answered it for some time.
+	Suspects, Unanswering []keys.StoreID
 	// Shortest is the shortest round trip to the receiver that the sender remembers, or zero. A judge that has restarted would otherwise
 	// take a sick store for a distant one.
 	Shortest time.Duration
@@ -62,8 +62,10 @@ const (
 	period = 550 * time.Millisecond
 	// slowFactor is the least ratio between the delay of a slow store and those of a majority.
 	slowFactor = 4
-	// silenceMax is the time after which a store that sends no heartbeats counts as dead. It is then neither sick nor a judge.
+	// A store that has sent no heartbeats for silenceMax is no judge. After amnesty, it counts as dead and is no longer suspected. The
+	// second time is longer, because a congested link can stall a connection for ten seconds.
 	silenceMax = 5 * time.Second
+	amnesty    = 20 * time.Second
 	// The first recovery takes probationMin, so it outlasts a fault that returns each minute. A store that falls sick again within
 	// probationMax needs twice as long as before.
 	probationMin = 90 * time.Second
@@ -128,7 +130,7 @@ func (m *Monitor) Shortest(to keys.StoreID) time.Duration {
 	return 0
 }
 
-// Advance updates the verdicts. It must be called before each heartbeat, with the report for it, and sets own.Suspects. It returns the
+// Advance updates the verdicts. It must be called before each heartbeat, with the report for it, and sets its lists. It returns the
 // stores whose state has changed.
 func (m *Monitor) Advance(now time.Duration, own *Report) (changed []keys.StoreID) {
 	m.mu.Lock()
@@ -145,13 +147,23 @@ func (m *Monitor) Advance(now time.Duration, own *Report) (changed []keys.StoreI
 	}
 	ids := slices.Sorted(maps.Keys(m.peers))
 	for _, id := range ids {
-		if p := m.peers[id]; p.suspected && !self.Diskless {
+		switch p := m.peers[id]; {
+		case self.Diskless:
+		case p.suspected:
 			own.Suspects = append(own.Suspects, id)
+		case p.unanswered >= suspectPeriods:
+			own.Unanswering = append(own.Unanswering, id)
 		}
 	}
-	self.report.Suspects = own.Suspects
+	self.report = *own
+	accused := map[keys.StoreID]bool{}
+	for _, p := range m.peers {
+		for _, id := range p.report.Suspects {
+			accused[id] = accused[id] || p.votes(now)
+		}
+	}
 	for _, id := range ids {
-		if m.peers[id].setSick(now, m.votedSickLocked(id)) {
+		if m.peers[id].setSick(now, accused[id] && m.votedSickLocked(id)) {
 			changed = append(changed, id)
 		}
 	}
@@ -179,8 +191,12 @@ func (m *Monitor) endPeriodLocked(self *peer) {
 		}
 	}
 	for _, p := range m.peers {
+		// A judge that hears no answers at all may be cut off itself.
+		if p.unanswered++; p == self || p.present.answers > 0 || len(delays) < 2 {
+			p.unanswered = 0
+		}
 		p.previous, p.present = p.present, measures{}
-		if !p.heard(m.now) {
+		if m.now-p.reported >= amnesty {
 			p.history, p.attacks, p.suspected = 0, 0, false
 		}
 	}
@@ -203,16 +219,14 @@ func (m *Monitor) outdoneLocked(d delay, delays map[*peer]delay) bool {
 	return faster > stores/2
 }
 
-// votedSickLocked reports whether most stores suspect a store, or most stores of its region.
+// votedSickLocked reports whether most stores vote against a store that one of them suspects, or most stores of its region do. A judge
+// that gets no answers from the store votes against it too. Otherwise the store would escape the verdict when its link gets even worse.
 func (m *Monitor) votedSickLocked(id keys.StoreID) bool {
 	accused := m.peers[id]
-	if !accused.heard(m.now) {
-		return false
-	}
 	var all, local tally
 	for _, p := range m.peers {
 		if p.votes(m.now) {
-			against := slices.Contains(p.report.Suspects, id)
+			against := slices.Contains(p.report.Suspects, id) || slices.Contains(p.report.Unanswering, id)
 			if all.add(against); p.Region == accused.Region {
 				local.add(against)
 			}

@@ -31,9 +31,10 @@ type peer struct {
 	shortest          time.Duration
 	present, previous measures
 
-	// history has a bit for each of the last periods with an answer, which is set if the store was slow. Silence is no evidence: it is
-	// the matter of package storeliveness.
-	history uint8
+	// history has a bit for each of the last periods with an answer, which is set if the store was slow. Silence alone is no
+	// evidence: it is the matter of package storeliveness. unanswered is the number of periods since the last answer.
+	history    uint8
+	unanswered int
 	// attacks is like history, but has only the periods in which an attack has begun.
 	attacks uint32
 	// suspected stays set until history is zero.

@@ -56,12 +56,10 @@ type Config struct {
 	// Impaired reports whether this store cannot do the work of a leader at the moment. It then asks for no support if another
 	// store could do this work. May be nil.
 	Impaired func() bool
-	// Report completes the report for the next heartbeats, which has only its Pause. Calls are not concurrent. On the other stores,
-	// OnReport receives the report. OnAnswer receives the round trip of each heartbeat that a store has answered. All may be nil.
-	Report   func(*health.Report)
-	Shortest func(to keys.StoreID) time.Duration // returns health.Report.Shortest
-	OnReport func(from keys.StoreID, r health.Report)
-	OnAnswer func(from keys.StoreID, roundTrip time.Duration)
+	// Report completes the report for the next heartbeats, which has only its Pause. Calls are not concurrent. May be nil.
+	Report func(*health.Report)
+	// Health gets the reports of the other stores, and the round trip of each heartbeat that they answer.
+	Health *health.Monitor
 	// Payload returns additional bytes for the next heartbeat to a store. On that store, OnPayload receives them. Both may be
 	// nil.
 	Payload   func(to keys.StoreID) []byte
@@ -333,7 +331,7 @@ func (m *Manager) Beat() {
 		p := m.mu.peers[id]
 		epoch := p.own.Load()
 		if p.watched {
-			beats = append(beats, beat{id, Message{Kind: kind, Epoch: epoch, Until: until, Stamp: now, Echo: p.lastHeard, Sent: sent, Report: report}})
+			beats = append(beats, beat{id, Message{Kind: kind, Epoch: epoch, Until: until, Stamp: now, Echo: p.lastHeard, Sent: sent}})
 		}
 		if p.supported && p.Peer.Until(epoch) <= now {
 			p.supported = false
@@ -342,11 +340,9 @@ func (m *Manager) Beat() {
 	}
 	m.mu.Unlock()
 	for i := range beats {
-		if m.cfg.Shortest != nil {
-			own := *report
-			own.Shortest = m.cfg.Shortest(beats[i].to)
-			beats[i].m.Report = &own
-		}
+		own := *report
+		own.Shortest = m.cfg.Health.Shortest(beats[i].to)
+		beats[i].m.Report = &own
 		if m.cfg.Payload != nil {
 			beats[i].m.Payload = m.cfg.Payload(beats[i].to)
 		}
@@ -462,15 +458,15 @@ func (m *Manager) Receive(from keys.StoreID, msg *Message) {
 	if m.cfg.OnPayload != nil && len(msg.Payload) > 0 {
 		m.cfg.OnPayload(from, msg.Payload)
 	}
-	if m.cfg.OnReport != nil && msg.Report != nil {
-		m.cfg.OnReport(from, *msg.Report)
+	if msg.Report != nil {
+		m.cfg.Health.NoteReport(time.Duration(m.cfg.Clock.Elapsed())*time.Microsecond, from, *msg.Report)
 	}
 	switch msg.Kind {
 	case Heartbeat, Impaired:
 		m.heartbeat(from, msg)
 	case Grant:
-		if took := m.cfg.Clock.Elapsed() - msg.Sent; m.cfg.OnAnswer != nil && took >= 0 {
-			m.cfg.OnAnswer(from, time.Duration(took)*time.Microsecond)
+		if took := m.cfg.Clock.Elapsed() - msg.Sent; took >= 0 {
+			m.cfg.Health.NoteAnswer(from, time.Duration(took)*time.Microsecond)
 		}
 		m.granted(from, msg)
 	}

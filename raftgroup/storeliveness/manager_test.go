@@ -14,6 +14,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // These tests run stores with simulated clocks and a simulated network. Time and messages advance only on command.
@@ -58,7 +59,7 @@ func newWorld(n int) *world {
 func (w *world) start(t testing.TB, id keys.StoreID, d time.Duration) *Manager {
 	s := w.stores[id]
 	m, err := New(Config{
-		Store: id, Clock: s.clock, Duration: d, Interval: duration / 5,
+		Store: id, Health: health.NewMonitor(id), Clock: s.clock, Duration: d, Interval: duration / 5,
 		Send: func(to keys.StoreID, m *Message) {
 			w.queue = append(w.queue, message{id, to, s.clock.Now(), *m})
 		},
@@ -327,7 +328,7 @@ func TestRandomHistories(t *testing.T) {
 }
 
 func TestStateRejectsGarbage(t *testing.T) {
-	cfg := Config{Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), Duration: duration, Persist: func([]byte) error { return nil }}
+	cfg := Config{Store: 1, Health: health.NewMonitor(1), Clock: hlc.NewClock(hlc.WallSource, 0), Duration: duration, Persist: func([]byte) error { return nil }}
 	for _, b := range [][]byte{{}, {stateVersion}, make([]byte, 21), append([]byte{stateVersion + 1}, make([]byte, 20)...), append([]byte{stateVersion}, make([]byte, 25)...)} {
 		_, err := New(cfg, b)
 		require.Error(t, err)
@@ -349,7 +350,7 @@ func FuzzMessage(f *testing.F) {
 
 func FuzzState(f *testing.F) {
 	var state []byte
-	cfg := Config{Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), Duration: duration, Persist: func(b []byte) error { state = b; return nil },
+	cfg := Config{Store: 1, Health: health.NewMonitor(1), Clock: hlc.NewClock(hlc.WallSource, 0), Duration: duration, Persist: func(b []byte) error { state = b; return nil },
 		Send: func(keys.StoreID, *Message) {}}
 	m, err := New(cfg, nil)
 	require.NoError(f, err)
@@ -364,7 +365,7 @@ func TestSlowPersist(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		writes := 0
 		m, err := New(Config{
-			Store: 1, Clock: hlc.NewClock(hlc.WallSource, 0), Duration: time.Second,
+			Store: 1, Health: health.NewMonitor(1), Clock: hlc.NewClock(hlc.WallSource, 0), Duration: time.Second,
 			Persist: func([]byte) error { writes++; time.Sleep(time.Second); return nil },
 			Send:    func(keys.StoreID, *Message) {},
 		}, nil)

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -29,9 +30,10 @@ const (
 
 // Message is a message between the managers of two stores.
 //
-//	kind(1) epoch(8) until(8) stamp(8) echo(8) sent(8) [disk delay(2) pause(2) backlog(2) shortest(2) count(2) suspect(4)...] payload
+//	kind(1) epoch(8) until(8) stamp(8) echo(8) sent(8) [disk delay(2) pause(2) backlog(2) shortest(2) counts(2+2) store(4)...] payload
 //
-// Integers are little-endian. The report is present if the kind has the bit hasReport. Its durations are rounded up to ms.
+// Integers are little-endian. The report is present if the kind has the bit hasReport. Its durations are rounded up to ms. Its
+// stores are the suspects, and then those that do not answer.
 type Message struct {
 	Kind  Kind
 	Epoch uint64
@@ -47,15 +49,15 @@ type Message struct {
 
 const (
 	messageHeader = 41
-	reportHeader  = 10
-	suspectSize   = 4
+	reportHeader  = 12
+	storeIDSize   = 4
 	hasReport     = 0x80
 )
 
 // Size implements transport.Message.
 func (m *Message) Size() int {
-	if m.Report != nil {
-		return messageHeader + reportHeader + suspectSize*len(m.Report.Suspects) + len(m.Payload)
+	if r := m.Report; r != nil {
+		return messageHeader + reportHeader + storeIDSize*(len(r.Suspects)+len(r.Unanswering)) + len(m.Payload)
 	}
 	return messageHeader + len(m.Payload)
 }
@@ -77,7 +79,8 @@ func (m *Message) AppendTo(dst []byte) []byte {
 			dst = binary.LittleEndian.AppendUint16(dst, uint16(min((d+time.Millisecond-1).Milliseconds(), math.MaxUint16)))
 		}
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Suspects)))
-		for _, id := range r.Suspects {
+		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Unanswering)))
+		for _, id := range slices.Concat(r.Suspects, r.Unanswering) {
 			dst = binary.LittleEndian.AppendUint32(dst, uint32(id))
 		}
 	}
@@ -104,13 +107,16 @@ func (m *Message) Decode(b []byte) error {
 		field := func(i int) int { return int(binary.LittleEndian.Uint16(rest[2*i:])) }
 		duration := func(i int) time.Duration { return time.Duration(field(i)) * time.Millisecond }
 		m.Report = &health.Report{DiskDelay: duration(0), Pause: duration(1), Backlog: duration(2), Shortest: duration(3)}
-		count := field(4)
-		if rest = rest[reportHeader:]; len(rest) < count*suspectSize {
+		suspects, count := field(4), field(4)+field(5)
+		if rest = rest[reportHeader:]; len(rest) < count*storeIDSize {
 			return errUnknownForm
 		}
-		for range count {
-			m.Report.Suspects = append(m.Report.Suspects, keys.StoreID(binary.LittleEndian.Uint32(rest)))
-			rest = rest[suspectSize:]
+		for i := range count {
+			list := &m.Report.Suspects
+			if i >= suspects {
+				list = &m.Report.Unanswering
+			}
+			*list, rest = append(*list, keys.StoreID(binary.LittleEndian.Uint32(rest))), rest[storeIDSize:]
 		}
 	}
 	if len(rest) > 0 {
