@@ -90,6 +90,36 @@ func TestWaitingUpsertReservesNoOtherKey(t *testing.T) {
 	b.awaitRows(ctx, "SELECT id, v FROM t WHERE k = 1", "[11 2]")
 }
 
+// TestWaitingKeyUpdateHoldsNoLock lets an UPDATE of keys wait for a transaction that references one of its rows. That transaction must
+// still be able to update this row and the later ones.
+func TestWaitingKeyUpdateHoldsNoLock(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := startNode(t, Config{})
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	const table = "CREATE TABLE t (id int PRIMARY KEY, k int UNIQUE, v int); INSERT INTO t VALUES (1, 1, 0), (2, 2, 0), (3, 3, 0);"
+	const trigger = "CREATE TRIGGER g BEFORE UPDATE ON t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()"
+	for _, tc := range []struct{ schema, update, want string }{
+		{table, "UPDATE t SET id = 12 WHERE id = 2", "[12 2 1]"},
+		{table, "UPDATE t SET k = k + 10", "[2 12 1]"},
+		{table, "UPDATE t SET k = CASE id WHEN 1 THEN k ELSE -k END", "[2 -2 1]"},
+		{table, "UPDATE t SET k = s.k FROM (VALUES (2, 7)) s (id, k) WHERE t.id = s.id", "[2 7 1]"},
+		{table + trigger, "UPDATE t SET k = (SELECT 7) WHERE id = 2", "[2 7 1]"},
+	} {
+		a.must(ctx, "DROP TABLE IF EXISTS t;"+tc.schema)
+		a.must(ctx, "BEGIN; SELECT FROM t WHERE id < 3 FOR KEY SHARE")
+		if strings.Contains(tc.update, "CASE") {
+			b.must(ctx, "UPDATE t SET k = k, v = 0") // an unchanged key does not wait
+		}
+		done := make(chan error, 1)
+		go func() { done <- b.exec(ctx, tc.update) }()
+		a.awaitRows(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted", "[1]")
+		a.must(ctx, "SELECT FROM t WHERE id > 1 FOR NO KEY UPDATE NOWAIT; UPDATE t SET v = 1 WHERE id = 2; COMMIT")
+		require.NoError(t, <-done, tc.update)
+		b.awaitRows(ctx, "SELECT * FROM t WHERE v = 1", tc.want)
+	}
+}
+
 // TestLockTable locks a table in each mode on one node, and tries all modes on another. The results must match PostgreSQL's table
 // of conflicts.
 func TestLockTable(t *testing.T) {

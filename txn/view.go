@@ -79,11 +79,18 @@ func (v View) GetMany(ctx context.Context, ks [][]byte, lock Locking, f func(i i
 func (v View) GetFollowing(
 	ctx context.Context, ks [][]byte, lock Locking, wanted func(key []byte) bool, f func(i int, value []byte, ts hlc.Timestamp) error,
 ) error {
+	return v.GetEach(ctx, ks, func(int) Locking { return lock }, wanted, f)
+}
+
+// GetEach is like GetFollowing, with a separate lock for each key.
+func (v View) GetEach(
+	ctx context.Context, ks [][]byte, lock func(i int) Locking, wanted func(key []byte) bool, f func(i int, value []byte, ts hlc.Timestamp) error,
+) error {
 	list := readLists.get(len(ks))
 	defer readLists.put(list)
 	reads := *list
 	for i, key := range ks {
-		reads[i].Key, reads[i].Lock = key, lock
+		reads[i].Key, reads[i].Lock = key, lock(i)
 	}
 	read := func(reads []Read) error { return v.From.ReadKeys(ctx, v.At, reads, KeyOptions{}) }
 	err := read(reads)

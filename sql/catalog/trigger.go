@@ -122,3 +122,9 @@ func (t *Table) SortTriggers() {
 func (t *Table) TriggerByName(name string) *Trigger {
 	return first(t.Triggers, func(g *Trigger) bool { return g.Name == name })
 }
+
+// FiresBeforeRows reports whether t has a BEFORE ROW trigger for one of the events. The trigger may be disabled.
+func (t *Table) FiresBeforeRows(events TriggerType) bool {
+	const beforeRow = TriggerBefore | TriggerRow
+	return slices.ContainsFunc(t.Triggers, func(g Trigger) bool { return g.Type&beforeRow == beforeRow && g.Type&events != 0 })
+}

@@ -33,6 +33,7 @@ type lockRowsOp struct {
 	rows  []uint16     // rows of b that are not locked yet
 	held  []heldRow    // rows of b that are locked and not returned yet
 	out   types.Batch
+	row   types.Row // memory for changesKey
 	// snapshot is a timestamp at which b is valid. lastWrite is the sequence number of the transaction's last write when the input
 	// was opened. Only UPDATE and DELETE use it, which often have no write mark.
 	snapshot  hlc.Timestamp
@@ -201,7 +202,14 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 		}
 		ks = ks[:len(open)]
 	}
-	err := l.r.AtSnapshot().GetFollowing(l.r.Ctx, ks, lock, l.r.AcceptMovedRow, func(i int, value []byte, ts hlc.Timestamp) error {
+	lockOf := func(i int) txn.Locking {
+		lock := lock
+		if t.NewKeys != nil && l.changesKey(t, int(l.held[i].at)) {
+			lock.Strength = kv.LockUpdate
+		}
+		return lock
+	}
+	err := l.r.AtSnapshot().GetEach(l.r.Ctx, ks, lockOf, l.r.AcceptMovedRow, func(i int, value []byte, ts hlc.Timestamp) error {
 		if slices.Contains(asRead, i) {
 			return nil
 		}
@@ -220,6 +228,16 @@ func (l *lockRowsOp) lock(t *plan.PLockTarget) error {
 	})
 	l.held = slices.DeleteFunc(l.held, func(h heldRow) bool { return h.gone })
 	return err
+}
+
+// changesKey reports whether the UPDATE will give a row of the input batch another key. It ignores an error, which the UPDATE reports
+// when it comes to the row.
+func (l *lockRowsOp) changesKey(t *plan.PLockTarget, at int) bool {
+	l.row = l.b.ReadRow(l.row[:0], at)
+	return slices.ContainsFunc(t.NewKeys, func(k plan.NewKey) bool {
+		value, err := k.Value.Eval(l.r.Eval, l.row)
+		return err == nil && !types.Identical(value, l.row[k.OldOrd])
+	})
 }
 
 // hasMoved reports whether another transaction has moved a row away from a key that this one has written since. It takes the weakest lock.

@@ -453,6 +453,8 @@ type LockRows struct {
 type LockTarget struct {
 	Rel *Relation
 	RowLock
+	// NewKeys are the assignments of an UPDATE that become PLockTarget.NewKeys.
+	NewKeys []Computed
 }
 
 // Subplan is the Plan of an expr.Subquery.

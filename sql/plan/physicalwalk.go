@@ -218,6 +218,10 @@ func EachPhysExpr(n PhysNode, fn func(expr.Expr)) {
 	case *PInsteadOf:
 		write(&n.TableWrite)
 		set(n.Set)
-	case *PDistinct, *PSetOp, *PCTEScan, *PWorkTable, *PLockRows: // no expressions
+	case *PLockRows:
+		for _, k := range n.Targets[0].NewKeys {
+			each(k.Value)
+		}
+	case *PDistinct, *PSetOp, *PCTEScan, *PWorkTable: // no expressions
 	}
 }

@@ -31,6 +31,17 @@ type PLockTarget struct {
 	// ByCtid says that the query selects the rows by their ctid. A row that changes before its lock is then dropped, as in PostgreSQL, where
 	// each version has its own ctid. DELETE ... WHERE ctid IN (SELECT ctid ... LIMIT 100) relies on this.
 	ByCtid bool
+	// NewKeys predict the strength that an UPDATE needs for each row. A row in which one of them differs is locked FOR UPDATE at once.
+	// If the statement took a weaker lock first, it would wait for a transaction that references the row, and deadlock if that
+	// transaction updates the row.
+	NewKeys []NewKey
+}
+
+// NewKey is the assignment of a column that a foreign key may reference. Both fields refer to the input row.
+type NewKey struct {
+	OldOrd int
+	// Value has no effects, because the UPDATE evaluates it again.
+	Value expr.Expr
 }
 
 // PLockSource is a FROM item of a query that locks rows. Recheck reads the item's row with a PWorkTable over Row.
@@ -135,8 +146,8 @@ type PUpdate struct {
 	Set []Computed
 	// Joined says that Input may return a row more than once. The statement then only uses the first one.
 	Joined bool
-	// KeyChanged says that the statement sets a column of a unique index. Input locks rows FOR NO KEY UPDATE. A row in which a
-	// referenceable key really changes is then also locked FOR UPDATE, which conflicts with foreign key checks.
+	// KeyChanged says that the statement sets a column of a unique index. A row in which a referenceable key really changes
+	// is locked FOR UPDATE, which conflicts with foreign key checks. Input does this where it can predict the change (PLockTarget.NewKeys).
 	KeyChanged bool
 	// InPlace says that a row may be written before the next one is read, because the statement cannot read its own writes.
 	InPlace bool

@@ -246,16 +246,8 @@ func compare(want, got outcome) string {
 }
 
 // locksEarly finds the statements that can wait while they have a lock on a row that they have not changed yet: those with a BEFORE
-// trigger, and updates of keys.
+// trigger, and updates of keys, which then wait for the new key.
 var locksEarly = regexp.MustCompile(` before | set (id|k) = `)
-
-var updatesKey, neverWaits = regexp.MustCompile(` set (id|k) = `), regexp.MustCompile(`skip locked|nowait`)
-
-// meetsKeyUpdate reports whether a statement with SKIP LOCKED or NOWAIT has ended while an update of a key waits.
-func meetsKeyUpdate(sched schedule, f *frame, ended state) bool {
-	return ended.answer != "" && neverWaits.MatchString(sched.steps[ended.step].sql.String()) &&
-		slices.ContainsFunc(f.states[:], func(s state) bool { return s.waits() && updatesKey.MatchString(sched.steps[s.step].sql.String()) })
-}
 
 // rollsBackSubtransaction reports whether a step is a ROLLBACK TO that may undo a finished block with an exception handler. In PostgreSQL, a
 // session that waits for the row of such a block waits for its whole transaction (XactLockTableWait).
@@ -328,8 +320,6 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 			return true // the keys of a row are checked together
 		case expected.waits() && !s.waits() && wokenByRollback(sched, want, got, session):
 			return true // PostgreSQL keeps waiting for a row that is free
-		case s.answer != expected.answer && meetsKeyUpdate(sched, g, s):
-			return true // an update of a key holds a lock while it waits
 		}
 	}
 	return (deadlock || startsOver(want, got) || failsAfterCycle(got)) && locksEarly.MatchString(fmt.Sprint(sched.schema, sched.steps))

@@ -98,7 +98,7 @@ func (r *State) newTarget(n *plan.TableWrite, set []plan.Computed, updatePolicie
 func regenerated(n *plan.TableWrite, set []plan.Computed) (list []plan.Computed) {
 	for _, g := range n.Generated {
 		affects := func(s plan.Computed) bool { return s.Ord == g.Ord || plan.ReadsColumn(g.Expr, s.Ord) }
-		if n.Table.Columns[g.Ord].Virtual || slices.ContainsFunc(set, affects) || firesBeforeRows(n.Table, catalog.TriggerUpdate) {
+		if n.Table.Columns[g.Ord].Virtual || slices.ContainsFunc(set, affects) || n.Table.FiresBeforeRows(catalog.TriggerUpdate) {
 			list = append(list, g)
 		}
 	}

@@ -142,7 +142,7 @@ func (p *pipeline) beforeInsert(c *change) (ok bool, err error) {
 		return false, err
 	}
 	// The triggers between the two halves of a move see neither row.
-	if c.from != nil && (firesBeforeRows(c.to.w.t, catalog.TriggerInsert) || hasConditions(c.from.w.t)) {
+	if c.from != nil && (c.to.w.t.FiresBeforeRows(catalog.TriggerInsert) || hasConditions(c.from.w.t)) {
 		if err := p.vacate(c); err != nil {
 			return false, err
 		}

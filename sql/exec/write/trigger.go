@@ -211,7 +211,7 @@ func (p *pipeline) beforeRow(c *change, event catalog.TriggerType) (ok bool, err
 // checkOldForTriggers returns an error if BEFORE triggers would get an old row that a function or trigger has changed. As in PostgreSQL,
 // the message is the same for all statements. key is nil for an insert.
 func (p *pipeline) checkOldForTriggers(t *catalog.Table, key []byte, event catalog.TriggerType) error {
-	if key == nil || !firesBeforeRows(t, event) {
+	if key == nil || !t.FiresBeforeRows(event) {
 		return nil
 	}
 	written, err := p.r.WrittenByFunction(key, p.began.seq)
@@ -229,12 +229,6 @@ func firesBefore(t *catalog.Table, events catalog.TriggerType) bool {
 		}
 	}
 	return false
-}
-
-// firesBeforeRows is like firesBefore, but ignores the triggers for statements.
-func firesBeforeRows(t *catalog.Table, events catalog.TriggerType) bool {
-	const beforeRow = catalog.TriggerBefore | catalog.TriggerRow
-	return slices.ContainsFunc(t.Triggers, func(g catalog.Trigger) bool { return g.Type&beforeRow == beforeRow && g.Type&events != 0 })
 }
 
 // concerns reports whether a trigger fires for an event. A trigger for UPDATE OF fires only if one of its columns is set, or
@@ -454,7 +448,7 @@ func hasTriggers(t *catalog.Table) bool { return len(t.Triggers) > 0 }
 
 // firesBetweenRows reports whether a trigger or its condition may run between two changes of a statement.
 func firesBetweenRows(t *catalog.Table, events catalog.TriggerType) bool {
-	return firesBeforeRows(t, events) || hasConditions(t)
+	return t.FiresBeforeRows(events) || hasConditions(t)
 }
 
 func hasConditions(t *catalog.Table) bool {

@@ -96,7 +96,7 @@ func setsKey(t *catalog.Table, set []plan.Computed) bool {
 // then see all references to the row, and no new ones can appear.
 func (c *change) lockForTriggers() error {
 	t := c.from.w.t
-	if c.keysLocked || c.key == nil || !firesBeforeRows(t, catalog.TriggerUpdate) || !setsKey(t, c.from.set) {
+	if c.keysLocked || c.key == nil || !t.FiresBeforeRows(catalog.TriggerUpdate) || !setsKey(t, c.from.set) {
 		return nil
 	}
 	c.keysLocked = true

@@ -14,7 +14,8 @@ import (
 // all says that every row of the result will be read. In this case, a scan without conditions also locks the rows that it reads.
 func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys {
 	// A query skips the rows that its functions have changed before their turn, so its scan must not lock and return them early.
-	single := lockable(n.Input, n.Targets) && !selectsByCtid(n.Input, n.Targets[0].Rel) && (all || !o.callsMayWrite)
+	single := lockable(n.Input, n.Targets) && !selectsByCtid(n.Input, n.Targets[0].Rel) && (all || !o.callsMayWrite) &&
+		n.Targets[0].NewKeys == nil
 	if single {
 		ph := o.plan(n.Input, req)
 		if scans := scansOf(ph.node); scans != nil && !slices.ContainsFunc(scans, func(s *plan.PTableScan) bool { return !whole(s) || !all && !s.SingleKey() }) {
@@ -27,6 +28,9 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 	sub := &request{cols: req.cols.Clone(), order: req.order, limit: req.limit}
 	for _, t := range n.Targets {
 		sub.cols.Add(t.Rel.Hidden(plan.RowKeyOrd))
+		for _, k := range t.NewKeys {
+			sub.cols.Add(t.Rel.Cols[k.Ord])
+		}
 	}
 	r := o.recheck(n, sub.cols)
 	input := o.passOn(n.Input, r.kept)
@@ -35,9 +39,13 @@ func (o *optimizer) planLockRows(n *plan.LockRows, req *request, all bool) *phys
 	lay := in.layout()
 	node := &plan.PLockRows{Input: in.node}
 	for _, t := range n.Targets {
-		node.Targets = append(node.Targets, plan.PLockTarget{
+		target := plan.PLockTarget{
 			Table: t.Rel.Table, KeyOrd: lay[t.Rel.Hidden(plan.RowKeyOrd)], RowLock: t.RowLock, ByCtid: selectsByCtid(n.Input, t.Rel),
-		})
+		}
+		for _, k := range t.NewKeys {
+			target.NewKeys = append(target.NewKeys, plan.NewKey{OldOrd: lay[t.Rel.Cols[k.Ord]], Value: o.lowerFolded(k.Expr, lay)})
+		}
+		node.Targets = append(node.Targets, target)
 	}
 	for _, s := range r.sources {
 		s.lower(o, n, lay)

@@ -209,11 +209,12 @@ func (o *optimizer) conflict(n *plan.Insert, c *plan.Conflict) *plan.Conflict {
 // writeSource plans the query for the rows that UPDATE or DELETE change, and the locks on these rows. As in PostgreSQL, a row is
 // only locked if it satisfies all conditions. joined says that the input may
 // return a row more than once.
-func (o *optimizer) writeSource(rel *plan.Relation, source plan.Node, need plan.ColSet, lock kv.LockStrength) (in *phys, row plan.StoredRow, joined bool) {
+func (o *optimizer) writeSource(target plan.LockTarget, source plan.Node, need plan.ColSet) (in *phys, row plan.StoredRow, joined bool) {
+	rel := target.Rel
 	key, value := rel.Hidden(plan.RowKeyOrd), rel.Hidden(plan.RowValueOrd)
 	need.Add(key, value)
 	need.Retain(plan.ColumnsOf(source))
-	locks := &plan.LockRows{Input: source, Targets: []plan.LockTarget{{Rel: rel, RowLock: plan.RowLock{Strength: lock}}}}
+	locks := &plan.LockRows{Input: source, Targets: []plan.LockTarget{target}}
 	in = o.planLockRows(locks, &request{cols: need}, true)
 	if n, ok := in.node.(*plan.PLockRows); ok {
 		n.ForChange = true
@@ -292,7 +293,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PUpdate{KeyChanged: changesKeys(&n.TargetWrite, n.Set)}
 	var in *phys
-	in, node.Row, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockNoKeyUpdate)
+	in, node.Row, node.Joined = o.writeSource(lockForUpdate(n), n.Source, need)
 	node.Set = o.lowerSet(n.Set, in.layout(), len(in.cols()))
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), true)
@@ -307,6 +308,24 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 	node.Input = in.node
 	node.PhysBase = o.writeBase(cols, in)
 	return &phys{node: node}
+}
+
+// lockForUpdate returns the lock on the rows of an UPDATE. As in PostgreSQL, it is FOR UPDATE if a referenceable key changes, or if the
+// statement sets such a key and has BEFORE triggers. The executor strengthens the lock later where this cannot be predicted.
+func lockForUpdate(n *plan.Update) plan.LockTarget {
+	const unpredictable = expr.Immovable | expr.HasEffects | expr.CallsUserCode | expr.ChecksDomain
+	t, target := n.Rel.Table, plan.LockTarget{Rel: n.Rel, RowLock: plan.RowLock{Strength: kv.LockNoKeyUpdate}}
+	for _, s := range n.Set {
+		old := n.Rel.Cols[s.Ord]
+		switch {
+		case !t.InKey(t.Columns[s.Ord].Num):
+		case t.FiresBeforeRows(catalog.TriggerUpdate):
+			target.Strength = kv.LockUpdate
+		case !expr.Has(s.Expr, unpredictable) && plan.ColumnsOf(n.Source).Has(old):
+			target.NewKeys = append(target.NewKeys, s)
+		}
+	}
+	return target
 }
 
 // changesKeys reports whether assignments may change a unique key of the target or of a partition, or move rows.
@@ -345,7 +364,7 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PDelete{}
 	var in *phys
-	in, node.Row, node.Joined = o.writeSource(n.Rel, n.Source, need, kv.LockUpdate)
+	in, node.Row, node.Joined = o.writeSource(plan.LockTarget{Rel: n.Rel, RowLock: plan.RowLock{Strength: kv.LockUpdate}}, n.Source, need)
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), false)
 	for _, part := range n.Parts {

@@ -14,6 +14,9 @@ func (v *verifier) lockRows(n *plan.PLockRows) row {
 	in := v.node(n.Input)
 	for _, t := range n.Targets {
 		v.column(in, t.KeyOrd, plan.HiddenType(plan.RowKeyOrd))
+		for _, k := range t.NewKeys {
+			v.column(in, k.OldOrd, v.exprs(in, k.Value)[0].t)
+		}
 	}
 	for _, s := range n.Sources {
 		if s.Target < 0 {
