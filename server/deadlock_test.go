@@ -120,6 +120,29 @@ func TestWaitingKeyUpdateHoldsNoLock(t *testing.T) {
 	}
 }
 
+// TestDuplicateDoesNotWaitForLaterKey inserts a key that exists, and then one that an open transaction has inserted.
+func TestDuplicateDoesNotWaitForLaterKey(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := startNode(t, Config{})
+	a, b := connectTo(t, ctx, n), connectTo(t, ctx, n)
+	a.must(ctx, "CREATE TABLE t (id int PRIMARY KEY, k int UNIQUE); INSERT INTO t VALUES (1, 1), (2, 2)")
+	a.must(ctx, "BEGIN; INSERT INTO t VALUES (3, 3)")
+	for _, fastPaths := range []string{"on", "off"} {
+		b.must(ctx, "SET spanlite.fast_paths = "+fastPaths)
+		for _, statement := range []string{
+			"INSERT INTO t VALUES (1, 3)", "INSERT INTO t VALUES (4, 4), (5, 1), (3, 6)", "UPDATE t SET id = 1, k = 3 WHERE id = 2",
+		} {
+			require.ErrorContains(t, b.exec(ctx, statement), "23505", statement)
+		}
+	}
+	done := make(chan error, 1)
+	go func() { done <- b.exec(ctx, "INSERT INTO t VALUES (4, 4), (5, 3), (6, 6)") }()
+	a.awaitRows(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted", "[1]")
+	a.must(ctx, "ROLLBACK")
+	require.NoError(t, <-done)
+}
+
 // TestLockTable locks a table in each mode on one node, and tries all modes on another. The results must match PostgreSQL's table
 // of conflicts.
 func TestLockTable(t *testing.T) {

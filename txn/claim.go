@@ -90,20 +90,36 @@ func (t *Txn) VerifyKeys(ctx context.Context) error {
 	return nil
 }
 
-// readClaims verifies the claims by locking reads, except the bulk claims.
+// readClaims verifies the claims by locking reads, except the bulk claims. It waits for a key only when it has verified all earlier ones,
+// because one of these may be a duplicate.
 func (t *Txn) readClaims(ctx context.Context) error {
-	if len(t.claims) == 0 {
-		return nil
+	for n := len(t.claims); len(t.claims) > 0; {
+		if err := t.claims[0].failure; err != nil {
+			return err
+		}
+		n = min(n, len(t.claims))
+		later := slices.Clone(t.claims[n:])
+		t.claims = t.claims[:n]
+		b := t.extraBatch(0)
+		if b.Ops = t.appendClaimReads(make([]kv.Op, 0, n)); n > 1 {
+			b.Wait = kv.WaitError
+		}
+		err := t.reading(Snapshot{}).sendNow(ctx, b)
+		switch {
+		case err == nil:
+			if err := t.noteClaimReads(ctx, b.Ops); err != nil {
+				return err
+			}
+			n *= 2
+		case n > 1 && isLocked(err):
+			unlockBatch(ctx, t, b)
+			n, err = n/2, nil
+		}
+		if t.claims = append(t.claims, later...); err != nil {
+			return err
+		}
 	}
-	if err := t.claims[0].failure; err != nil {
-		return err
-	}
-	b := t.extraBatch(0)
-	b.Ops = t.appendClaimReads(make([]kv.Op, 0, len(t.claims)))
-	if err := t.reading(Snapshot{}).sendNow(ctx, b); err != nil {
-		return err
-	}
-	return t.noteClaimReads(ctx, b.Ops)
+	return nil
 }
 
 // appendClaimReads appends a locking read for each claim.

@@ -316,8 +316,6 @@ func endsAsDocumented(sched schedule, want, got outcome) bool {
 			return true // REPEATABLE READ waits before it fails
 		case s.waits() && s.lock == "ShareLock" && (!expected.waits() || slices.Contains(misdirected(w, g), session)):
 			return true // a new key waits for a statement that has locked its row, but has not changed it
-		case (s.waits() || deadlock) && expected.code == uniqueViolation:
-			return true // the keys of a row are checked together
 		case expected.waits() && !s.waits() && wokenByRollback(sched, want, got, session):
 			return true // PostgreSQL keeps waiting for a row that is free
 		}

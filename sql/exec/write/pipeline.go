@@ -211,7 +211,11 @@ func (p *pipeline) writeAll(changes []change) error {
 	}
 	for i := 0; i < len(changes) && err == nil; i++ {
 		c := &changes[i]
-		if k := ledger.firstTaken(c); k != nil {
+		k, failure := ledger.firstTaken(c)
+		if failure != nil {
+			return failure
+		}
+		if k != nil {
 			if err = p.checkOld(c); err == nil { // its error comes before that of the key
 				err = p.postponeOrFail(c, k)
 			}

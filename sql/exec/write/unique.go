@@ -3,6 +3,7 @@ package write
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -20,8 +21,9 @@ import (
 type uniqueKey struct {
 	key   []byte
 	index *catalog.Index
-	// holder is the key of the row that had it when it was read, or nil.
+	// holder is the key of the row that had it when it was read, or nil. unread says that it has not been read yet.
 	holder []byte
+	unread bool
 }
 
 // uniqueKeys appends the unique keys of row that other lacks. other may be nil.
@@ -111,7 +113,8 @@ func (r *State) lockForUpdate(ks [][]byte, f func(i int, value []byte) error) er
 func ignoreValue(int, []byte) error { return nil }
 
 // lockKeys locks the old rows whose keys change. It then locks the new keys that are absent, and finds the holders of the others.
-// Each step takes one round.
+// Each step takes one round. If another transaction writes one of the new keys, it leaves them all to firstTaken. The statement must not wait
+// for this key if an earlier one is a duplicate.
 func (r *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 	type wanted struct {
 		*uniqueKey
@@ -138,8 +141,18 @@ func (r *State) lockKeys(changes []change) (ledger keyLedger, err error) {
 	if len(changes) > 1 {
 		ledger = make(keyLedger, len(ks))
 	}
-	list := all
-	return ledger, r.getMany(ks, reserveKey, func(i int, value []byte, _ hlc.Timestamp) error { return list[i].setHolder(list[i].w, value) })
+	list, lock := all, reserveKey
+	if len(ks) > 1 {
+		lock.Wait = kv.WaitError
+	}
+	err = r.getMany(ks, lock, func(i int, value []byte, _ hlc.Timestamp) error { return list[i].setHolder(list[i].w, value) })
+	if _, contended := errors.AsType[*kv.LockNotAvailableError](err); contended && len(ks) > 1 {
+		for _, k := range all {
+			k.unread = true
+		}
+		return ledger, nil
+	}
+	return ledger, err
 }
 
 // reserveKey is the lock for a new unique key. As in PostgreSQL, a key is taken even if its row is newer than the snapshot.
@@ -147,7 +160,7 @@ var reserveKey = txn.Locking{Strength: kv.LockUpdate, IfAbsent: true, AcceptNewe
 
 // setHolder takes the stored value of the key, which is nil if the key is absent.
 func (k *uniqueKey) setHolder(w *writer, value []byte) (err error) {
-	switch {
+	switch k.unread = false; {
 	case value == nil:
 		k.holder = nil
 	case k.index == &w.t.Primary:
@@ -177,18 +190,24 @@ func (k *uniqueKey) awaitHolder(w *writer) error {
 type keyLedger map[string]bool
 
 // firstTaken returns the first new key of a change that another row has, or nil.
-func (l keyLedger) firstTaken(c *change) *uniqueKey {
+func (l keyLedger) firstTaken(c *change) (*uniqueKey, error) {
 	for i := range c.newKeys {
-		k := &c.newKeys[i]
+		k, w := &c.newKeys[i], c.to.w
+		if k.unread {
+			value, _, err := w.r.WithWrites().Get(w.r.Ctx, k.key, reserveKey)
+			if err := cmp.Or(err, k.setHolder(w, value)); err != nil {
+				return nil, err
+			}
+		}
 		taken, written := l[string(k.key)]
 		if written {
 			k.holder = nil
 		}
 		if taken || k.holder != nil {
-			return k
+			return k, nil
 		}
 	}
-	return nil
+	return nil, nil
 }
 
 // wrote records the keys of a written change.
