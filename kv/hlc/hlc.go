@@ -98,6 +98,8 @@ type Clock struct {
 	steadySince Maximum
 	// wallLead is the highest lead of a lone clock's wall time over its monotonic time since steadySince, as a time.Duration.
 	wallLead atomic.Int64
+	// clients is set by NoteClient.
+	clients atomic.Bool
 
 	// machine and doubts are set by NewNodeClock. interval is nil while the clock is alone, and changes only under mu.
 	machine  Machine

@@ -70,7 +70,7 @@ type Waits struct {
 }
 
 // FirstWait is the value of both Waits until the timekeeper knows the distances. It suits one site.
-const FirstWait = 1500 * time.Microsecond
+const FirstWait = 600 * time.Microsecond
 
 // Valid reports whether the interval certainly contains the cluster's time.
 func (i *Interval) Valid() bool { return i.validAt(i.At) }

@@ -32,6 +32,8 @@ type reading struct {
 	at, earliest, latest, expires, wallLead time.Duration
 	slow                                    bool
 	waits                                   hlc.Waits
+	// hurried says that the sender has clients. The timekeeper then answers at once.
+	hurried bool
 
 	echo echo
 }
@@ -48,7 +50,7 @@ func (r *reading) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.era, &r.stored)
 	kv.CodeInts(c, &r.since, &r.at, &r.earliest, &r.latest, &r.expires, &r.wallLead, &r.echo.sent, &r.echo.arrived)
 	kv.CodeInts(c, &r.waits.CommitLag, &r.waits.SnapshotWait)
-	c.Bools(&r.valid, &r.drifts, &r.leased, &r.slow)
+	c.Bools(&r.valid, &r.drifts, &r.leased, &r.slow, &r.hurried)
 }
 
 // relativeDrift is the most by which the rates of two monotonic clocks differ.

@@ -64,6 +64,10 @@ const (
 	// period is at least the time between two heartbeats. A node without a valid interval looks for the lease of range 1 at each hurry.
 	period = 200 * time.Millisecond
 	hurry  = 50 * time.Millisecond
+	// An interval widens by 0.3 ms in a period, which is more than a round trip within a site. So a node with clients asks the timekeeper at each
+	// refresh, if its round trip is at most nearRoundTrip.
+	refresh       = 25 * time.Millisecond
+	nearRoundTrip = 2 * time.Millisecond
 	// silence is the age at which a reading no longer counts. No lease outlasts its last heartbeat by more.
 	silence = 1200 * time.Millisecond
 )
@@ -82,6 +86,8 @@ type Synchronizer struct {
 	// told is the last standing that was sent to all peers.
 	told   standing
 	keeper keeper
+	// hurried says that the node has had clients in the last period, and is not the timekeeper.
+	hurried bool
 }
 
 // New returns a Synchronizer. The caller must call Run.
@@ -106,19 +112,44 @@ func (s *Synchronizer) adjust(f func(*hlc.Interval)) {
 
 // Run does the periodic work until ctx ends. A node that is alone has none.
 func (s *Synchronizer) Run(ctx context.Context) {
-	for {
+	for ctx.Err() == nil {
 		var next <-chan time.Time
 		if !s.cfg.Clock.Alone() {
 			next = tick.After(s.step())
 		}
-		select {
-		case <-next:
-		case <-s.wake:
-		case <-s.cfg.Clock.Doubts():
-		case <-ctx.Done():
-			return
+		for waiting := true; waiting; {
+			var again <-chan time.Time
+			if keeper, ok := s.keeperToAsk(); ok {
+				s.cfg.Send(keeper)
+				again = tick.After(refresh)
+			}
+			waiting = false
+			select {
+			case <-again:
+				waiting = true
+			case <-next:
+			case <-s.wake:
+			case <-s.cfg.Clock.Doubts():
+			case <-ctx.Done():
+			}
 		}
 	}
+}
+
+// keeperToAsk returns the timekeeper if this node should refresh its interval between heartbeats.
+func (s *Synchronizer) keeperToAsk() (keeper keys.StoreID, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.hurried {
+		return 0, false
+	}
+	var latest time.Duration // a dead timekeeper has left a reading too
+	for id, p := range s.peers {
+		if p.last.leased && p.measured != 0 && p.high-p.low <= nearRoundTrip && p.arrived > latest {
+			keeper, latest = id, p.arrived
+		}
+	}
+	return keeper, latest != 0
 }
 
 // step does the periodic work once, and returns its period.
@@ -130,7 +161,7 @@ func (s *Synchronizer) step() time.Duration {
 	var began bool
 	var lag time.Duration
 	s.adjust(func(i *hlc.Interval) {
-		s.view = view
+		s.view, s.hurried = view, s.cfg.Clock.TakeClients() && view.First == nil
 		maps.DeleteFunc(s.peers, func(id keys.StoreID, p *peer) bool {
 			_, member := view.Regions[id]
 			return !member && i.At-p.arrived > silence
@@ -180,7 +211,7 @@ func (s *Synchronizer) Reading(to keys.StoreID) []byte {
 	s.adjust(func(i *hlc.Interval) {
 		r = reading{
 			standing: s.standingLocked(i), at: i.At, earliest: i.Earliest, latest: i.Latest, expires: i.Expires, wallLead: i.WallLead,
-			slow: i.Slow, waits: i.Waits,
+			slow: i.Slow, waits: i.Waits, hurried: s.hurried,
 		}
 		if p := s.peers[to]; p != nil && p.arrived >= i.Since {
 			r.echo = echo{p.last.process, p.last.at, p.arrived}
@@ -215,7 +246,7 @@ func (s *Synchronizer) receiveLocked(i *hlc.Interval, from keys.StoreID, r *read
 		p = new(peer)
 		s.peers[from] = p
 	}
-	answer = p.last.standing != r.standing
+	answer = p.last.standing != r.standing || r.hurried && s.view.First != nil
 	p.last, p.arrived = *r, i.At
 	s.enterLocked(i, r.era)
 	if r.echo.process != s.process || r.echo.sent < i.Since {

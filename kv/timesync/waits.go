@@ -23,9 +23,8 @@ import (
 // So at most two neighbouring steps are in use at a time. No node needs to hear any particular other node.
 
 const (
-	// waitMargin is added to the uncertainty that is usual, so that commits rarely wait. The uncertainty grows by half as much between two
-	// heartbeats. A smaller change than this half is not worth a step.
-	waitMargin = 600 * time.Microsecond
+	// waitMargin is added to the uncertainty that is usual, so that commits rarely wait. A change by less than half of it is not worth a step.
+	waitMargin = 200 * time.Microsecond
 	// waitSamples is the number of periods whose median determines the waits.
 	waitSamples = 9
 	// An uncertainty is unusual if it is more than twice the median of its region, plus usualExtra.
@@ -76,6 +75,9 @@ func (s *Synchronizer) usualWidthLocked(i *hlc.Interval) (widest time.Duration) 
 	widths := map[string][]time.Duration{s.view.Regions[s.cfg.Store]: {i.Width()}}
 	for id, p := range s.heardLocked(i.At) {
 		if region, status := s.view.Regions[id], p.last.status(); status.Synchronized && !s.view.Ignored[id] {
+			if !p.last.hurried { // the interval will be narrower as soon as the node has clients
+				status.Bound = max(0, status.Bound-2*hlc.Spread.Of(period))
+			}
 			widths[region] = append(widths[region], status.Bound)
 		}
 	}
