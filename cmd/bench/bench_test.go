@@ -51,7 +51,7 @@ func TestCells(t *testing.T) {
 		for _, s := range seconds {
 			latency := newLatency()
 			require.NoError(t, latency.RecordValue(int64(s*10)))
-			samples = append(samples, sample{operations: 100, elapsed: s * time.Second, cpu: time.Second, latency: latency, earlyRate: 50})
+			samples = append(samples, sample{operations: 100, elapsed: s * time.Second, cpu: time.Second, busiest: time.Second / 2, latency: latency, earlyRate: 50})
 		}
 		return samples
 	}
@@ -59,10 +59,11 @@ func TestCells(t *testing.T) {
 		throughput:  "50.0/s|25.0/s|0.50|0.25-2.00|0.80 missed",
 		elapsed:     "20.0 ms|40.0 ms|0.50|0.25-2.00|0.80 missed",
 		tailLatency: "20.0 µs|40.0 µs|0.50|0.25-2.00|0.80 missed",
+		capacity:    "200/s|200/s|1.00|1.00-1.00|0.80",
 		retention:   "1.00|0.50|0.50|0.40-0.50|0.80 missed",
 	} {
 		cells := line{"name", m, 0.8}.cells(rounds(1, 10, 2), rounds(4, 5, 4))
-		require.Equal(t, "name|"+want+"|20.0 µs / 40.0 µs|20.0 µs / 40.0 µs|10.0 ms / 10.0 ms", strings.Join(cells, "|"))
+		require.Equal(t, "name|"+want+"|20.0 µs / 40.0 µs|20.0 µs / 40.0 µs|10.0 ms / 10.0 ms|5.00 ms / 5.00 ms", strings.Join(cells, "|"))
 	}
 }
 

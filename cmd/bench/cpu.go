@@ -16,10 +16,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// cpu returns the processor time that the servers and all their children have used. It needs Linux, and returns 0 elsewhere.
-func (s *system) cpu() (total time.Duration) {
+// cpuOfEach returns the processor time that each server and its children have used. It needs Linux, and returns zeros elsewhere.
+func (s *system) cpuOfEach() (times []time.Duration) {
 	for _, p := range s.processes {
-		total += familyCPU(p.Process.Pid)
+		times = append(times, familyCPU(p.Process.Pid))
+	}
+	return times
+}
+
+// cpu returns the sum of cpuOfEach.
+func (s *system) cpu() (total time.Duration) {
+	for _, t := range s.cpuOfEach() {
+		total += t
 	}
 	return total
 }

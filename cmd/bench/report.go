@@ -25,6 +25,7 @@ const (
 	medianLatency               // the 50th percentile of the latency
 	tailLatency                 // the 99th percentile of the latency
 	retention                   // the throughput at the end, relative to that at the start
+	capacity                    // operations per second of processor time of the busiest server
 	recall                      // the fraction of the nearest rows that searches find
 )
 
@@ -38,6 +39,8 @@ func (m metric) of(s sample) float64 {
 		return percentile(99)(s)
 	case retention:
 		return s.rate() / s.earlyRate
+	case capacity:
+		return float64(s.operations) / s.busiest.Seconds()
 	case recall:
 		return s.recall
 	}
@@ -47,7 +50,7 @@ func (m metric) of(s sample) float64 {
 // ratio is above 1 if ours is the better value. For retention, it compares Spanlite only with itself.
 func (m metric) ratio(other, ours float64) float64 {
 	switch m {
-	case throughput, recall:
+	case throughput, capacity, recall:
 		return ours / other
 	case retention:
 		return ours
@@ -57,7 +60,7 @@ func (m metric) ratio(other, ours float64) float64 {
 
 func (m metric) format(value float64) string {
 	switch m {
-	case throughput:
+	case throughput, capacity:
 		return formatNumber(value) + "/s"
 	case retention:
 		return fmt.Sprintf("%.2f", value)
@@ -78,6 +81,8 @@ func percentile(p float64) func(sample) float64 {
 }
 
 func cpuPerOperation(s sample) float64 { return s.cpu.Seconds() / float64(s.operations) }
+
+func busiestPerOperation(s sample) float64 { return s.busiest.Seconds() / float64(s.operations) }
 
 func median(samples []sample, of func(sample) float64) float64 {
 	var values []float64
@@ -110,7 +115,7 @@ func (l line) meanCells(ratios []float64) []string {
 	for _, r := range ratios {
 		mean *= math.Pow(r, 1/float64(len(ratios)))
 	}
-	return []string{l.name, "", "", fmt.Sprintf("%.2f", mean), "", l.verdict(mean), "", "", ""}
+	return []string{l.name, "", "", fmt.Sprintf("%.2f", mean), "", l.verdict(mean), "", "", "", ""}
 }
 
 // cells returns the row of a line. other and ours have a sample for each round.
@@ -130,7 +135,7 @@ func (l line) cells(other, ours []sample) []string {
 	return []string{
 		l.name, m.format(median(other, m.of)), m.format(median(ours, m.of)),
 		fmt.Sprintf("%.2f", ratio), fmt.Sprintf("%.2f-%.2f", slices.Min(ratios), slices.Max(ratios)), l.verdict(ratio),
-		both(percentile(50)), both(percentile(99)), both(cpuPerOperation),
+		both(percentile(50)), both(percentile(99)), both(cpuPerOperation), both(busiestPerOperation),
 	}
 }
 
@@ -156,7 +161,7 @@ func formatSeconds(s float64) string {
 }
 
 // columnWidths are fixed, so that each row can be printed as soon as it is measured.
-var columnWidths = []int{32, 10, 10, 5, 9, 11, 17, 17, 17}
+var columnWidths = []int{32, 10, 10, 5, 9, 11, 17, 17, 17, 17}
 
 func printRow(out io.Writer, cells []string) error {
 	row := "|"
@@ -174,8 +179,8 @@ func printNames(out io.Writer, suites []suite) {
 				fmt.Fprintln(out, l.name)
 			}
 		}
-		if s.mean.name != "" {
-			fmt.Fprintln(out, s.mean.name)
+		for _, m := range s.means {
+			fmt.Fprintln(out, m.name)
 		}
 	}
 }
@@ -206,7 +211,7 @@ func (c *config) printHead(ctx context.Context, out io.Writer) error {
 	fmt.Fprintf(out, "* Options: -rounds=%d -duration=%v -size=%v -long=%v -vectors=%d -dimensions=%d\n\n",
 		c.rounds, c.duration, c.size, c.long, c.vectors, c.dimensions)
 	fmt.Fprintf(out, "A ratio above 1 means that Spanlite is faster. Pairs are %s / Spanlite.\n\n", c.otherName())
-	if err := printRow(out, []string{"line", c.otherName(), "Spanlite", "ratio", "rounds", "goal", "median latency", "p99 latency", "CPU per operation"}); err != nil {
+	if err := printRow(out, []string{"line", c.otherName(), "Spanlite", "ratio", "rounds", "goal", "median latency", "p99 latency", "CPU per operation", "busiest server"}); err != nil {
 		return err
 	}
 	var rule []string

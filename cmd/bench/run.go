@@ -19,6 +19,7 @@ import (
 type suite struct {
 	nodes   int
 	zones   bool                                 // node n of Spanlite has the locality zone=zn
+	gateway bool                                 // clients connect to a gateway node, or to PgBouncer
 	prepare func(context.Context, *system) error // loads the data, if not nil
 	trials  []trial
 	// roundTrip is the time that the network adds between two servers, there and back.
@@ -29,8 +30,22 @@ type suite struct {
 	cache string
 	// clients is the number of connections that the servers must accept, if their default is too low.
 	clients int
-	// mean, if it has a name, is a further line with the geometric mean of all ratios. It needs all trials.
-	mean line
+	means   []mean
+}
+
+// mean is a further row with the geometric mean of the ratios of some lines, by the row's own metric. It needs all of them.
+type mean struct {
+	line
+	of []string
+}
+
+// addMean adds a mean of the lines that the suite has so far.
+func (s *suite) addMean(l line) {
+	m := mean{line: l}
+	for _, t := range s.trials {
+		m.of = append(m.of, t.lines[0].name)
+	}
+	s.means = append(s.means, m)
 }
 
 // trial is the work of one turn. It takes the samples for its lines.
@@ -52,18 +67,18 @@ type line struct {
 func selected(suites []suite, pattern *regexp.Regexp) []suite {
 	for i := range suites {
 		s := &suites[i]
+		wanted := func(name string) bool {
+			inMean := func(m mean) bool { return pattern.MatchString(m.name) && slices.Contains(m.of, name) }
+			return pattern.MatchString(name) || slices.ContainsFunc(s.means, inMean)
+		}
 		for j := range s.trials {
 			t := &s.trials[j]
-			if s.mean.name != "" && pattern.MatchString(s.mean.name) {
-				continue
-			}
-			t.lines = slices.DeleteFunc(t.lines, func(l line) bool { return !pattern.MatchString(l.name) })
+			t.lines = slices.DeleteFunc(t.lines, func(l line) bool { return !wanted(l.name) })
 		}
-		all := len(s.trials)
 		s.trials = slices.DeleteFunc(s.trials, func(t trial) bool { return len(t.lines) == 0 })
-		if len(s.trials) < all {
-			s.mean = line{}
-		}
+		s.means = slices.DeleteFunc(slices.Clone(s.means), func(m mean) bool {
+			return slices.ContainsFunc(m.of, func(name string) bool { return !wanted(name) })
+		})
 	}
 	return slices.DeleteFunc(suites, func(s suite) bool { return len(s.trials) == 0 })
 }
@@ -73,6 +88,7 @@ type sample struct {
 	operations int64
 	elapsed    time.Duration
 	cpu        time.Duration           // of the servers, for all operations
+	busiest    time.Duration           // the part of cpu of the server that has used most
 	latency    *hdrhistogram.Histogram // in µs; nil if it was not recorded
 	recall     float64                 // the fraction of the nearest rows that searches have found
 	earlyRate  float64                 // operations per second at the start of a sustained line
@@ -106,7 +122,7 @@ func (t *turn) measure(ctx context.Context, name string, work func() (sample, er
 		defer p.conn.Close()
 		profiles = append(profiles, p)
 	}
-	before := t.cpu()
+	before := t.cpuOfEach()
 	s, err := work()
 	if err != nil {
 		return err
@@ -114,7 +130,9 @@ func (t *turn) measure(ctx context.Context, name string, work func() (sample, er
 	if s.operations == 0 {
 		return errors.New("no operation has ended")
 	}
-	s.cpu = t.cpu() - before
+	for i, after := range t.cpuOfEach() {
+		s.cpu, s.busiest = s.cpu+after-before[i], max(s.busiest, after-before[i])
+	}
 	t.samples[name] = s
 	fmt.Fprintf(t.config.progress, "%s, round %d, %s: %d in %s, CPU %s\n", name, t.round+1, t.name, s.operations,
 		formatSeconds(s.elapsed.Seconds()), formatSeconds(s.cpu.Seconds()))
@@ -149,23 +167,29 @@ func (c *config) runSuite(ctx context.Context, s suite, out io.Writer) (err erro
 		}
 		fmt.Fprintf(c.progress, "%s is ready after %s\n", sys.name, formatSeconds(time.Since(start).Seconds()))
 	}
-	var ratios []float64
+	measured := map[string][2][]sample{}
 	for _, t := range s.trials {
 		samples, err := c.runTrial(ctx, t, [2]*system{other, ours})
 		if err != nil {
 			return fmt.Errorf("%s: %w", t.lines[0].name, err)
 		}
 		for _, l := range t.lines {
-			ratios = append(ratios, l.ratio(samples[0][l.name], samples[1][l.name]))
+			measured[l.name] = [2][]sample{samples[0][l.name], samples[1][l.name]}
 			if err := printRow(out, c.withGoal(l).cells(samples[0][l.name], samples[1][l.name])); err != nil {
 				return err
 			}
 		}
 	}
-	if s.mean.name == "" {
-		return nil
+	for _, m := range s.means {
+		var ratios []float64
+		for _, name := range m.of {
+			ratios = append(ratios, m.ratio(measured[name][0], measured[name][1]))
+		}
+		if err := printRow(out, c.withGoal(m.line).meanCells(ratios)); err != nil {
+			return err
+		}
 	}
-	return printRow(out, c.withGoal(s.mean).meanCells(ratios))
+	return nil
 }
 
 // withGoal removes the goal of a line if it does not apply, because the goals are relative to PostgreSQL.
@@ -197,6 +221,18 @@ func (c *config) setUp(ctx context.Context, s suite, sys *system, ours bool) (er
 		return err
 	}
 	if err := sys.maintain(ctx); err != nil {
+		return err
+	}
+	switch {
+	case !s.gateway:
+	case sys.isPostgres:
+		err = sys.startPgBouncer(ctx)
+	case ours:
+		err = sys.startGateway(ctx, c.spanlite)
+	default:
+		err = sys.startGateway(ctx, c.against)
+	}
+	if err != nil {
 		return err
 	}
 	if s.settle != nil && c.settle > 0 {

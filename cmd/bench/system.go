@@ -38,6 +38,7 @@ type system struct {
 	connections int // max_connections of PostgreSQL
 	processes   []*exec.Cmd
 	addrs       []string      // where clients connect: each node of Spanlite, or the primary of PostgreSQL
+	join        string        // the address at which a further node joins
 	httpAddrs   []string      // of the nodes whose profiles are wanted
 	roundTrip   time.Duration // added between the servers
 	relays      []net.Listener
@@ -111,6 +112,7 @@ func (s *system) startSpanlite(ctx context.Context, program string, nodes int, z
 			return nil, err
 		}
 	}
+	s.join = advertised[0]
 	for i := range nodes {
 		args := []string{"start", "--store=" + filepath.Join(s.dir, strconv.Itoa(i+1)), "--cache=" + s.cache,
 			"--listen-addr=" + listen[i], "--sql-addr=" + s.addrs[i], "--http-addr=" + httpAddrs[i]}
@@ -183,6 +185,48 @@ func (s *system) startPostgres(ctx context.Context, bin string, nodes int) error
 		}
 	}
 	return nil
+}
+
+// startGateway adds a gateway node to a cluster. All clients then connect to it.
+func (s *system) startGateway(ctx context.Context, program string) error {
+	addrs, err := freeAddrs(3)
+	if err != nil {
+		return err
+	}
+	s.addrs = addrs[:1]
+	if err := s.start(nil, program, "start", "--gateway", "--join="+s.join, "--sql-addr="+addrs[0], "--listen-addr="+addrs[1], "--http-addr="+addrs[2]); err != nil {
+		return err
+	}
+	return await(ctx, addrs[0], "select true")
+}
+
+// startPgBouncer is like startGateway for PostgreSQL. Each client keeps its connection, as it keeps its session on a gateway.
+func (s *system) startPgBouncer(ctx context.Context) error {
+	program, err := exec.LookPath("pgbouncer")
+	if err != nil {
+		return fmt.Errorf("the lines through a gateway need PgBouncer: %w", err)
+	}
+	attr, err := difftest.Unprivileged(s.dir)
+	if err != nil {
+		return err
+	}
+	addrs, err := freeAddrs(1)
+	if err != nil {
+		return err
+	}
+	host, port, _ := strings.Cut(s.addrs[0], ":")
+	_, own, _ := strings.Cut(addrs[0], ":")
+	path := filepath.Join(s.dir, "pgbouncer.ini")
+	settings := fmt.Sprintf("[databases]\n%s = host=%s port=%s user=root\n[pgbouncer]\nlisten_addr = %[2]s\nlisten_port = %[4]s\n"+
+		"unix_socket_dir =\nauth_type = any\npool_mode = session\n", database, host, port, own)
+	if err := os.WriteFile(path, []byte(settings), 0o644); err != nil {
+		return err
+	}
+	s.addrs = addrs
+	if err := s.start(attr, program, path); err != nil {
+		return err
+	}
+	return await(ctx, addrs[0], "select true")
 }
 
 // freeAddrs returns n different addresses on which no process listens.
