@@ -43,7 +43,8 @@ func (g *gateway) nodeHistoryView() *catalog.Virtual {
 		column("statements", types.Int8), column("errors", types.Int8), column("retries", types.Int8),
 		column("p50", types.Float8), column("p99", types.Float8), column("connections", types.Int8),
 		column("cpu_seconds", types.Float8), column("cpus", types.Int8), column("memory_bytes", types.Int8),
-		column("disk_used_bytes", types.Int8), column("disk_capacity_bytes", types.Int8), column("sync_p99", types.Float8))
+		column("disk_used_bytes", types.Int8), column("disk_capacity_bytes", types.Int8), column("sync_p99", types.Float8),
+		column("reads", types.Int8), column("follower_reads", types.Int8))
 	return g.withNodeRows(v, func(step time.Duration, rows []history.Row[history.NodeSample], emit func(types.Row) error) error {
 		return emitEach(emit, rows, func(r *history.Row[history.NodeSample]) types.Row {
 			s := &r.Sample
@@ -54,6 +55,7 @@ func (g *gateway) nodeHistoryView() *catalog.Virtual {
 				quantileOrNull(s.Latency, 0.5), quantileOrNull(s.Latency, 0.99), types.NewInt(s.Connections),
 				types.NewFloat(s.CPU.Seconds()), intOrNull(s.CPUs), intOrNull(s.MemoryBytes),
 				intOrNull(s.DiskUsedBytes), intOrNull(s.DiskCapacityBytes), quantileOrNull(s.Sync, 0.99),
+				types.NewInt(s.Reads), types.NewInt(s.FollowerReads),
 			}
 		})
 	})

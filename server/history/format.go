@@ -20,7 +20,8 @@ import (
 // In the value, all numbers after the format are uvarints, and durations are in µs:
 //
 //	value        format u8 | covered | node sample or range sample
-//	node sample  latency histogram | sync histogram | errors | retries | CPU | connections | memory | CPUs | disk used | capacity
+//	node sample  latency histogram | sync histogram | errors | retries | CPU | connections | memory | CPUs | disk used | capacity |
+//	             reads | follower reads; the last two may be missing
 //	histogram    number of buckets, then for each: lower | upper - lower | count
 //	range sample number of ranges, then for each: length | start key | length | end key | CPU | batches
 //
@@ -58,14 +59,19 @@ func (s series[S]) decode(key, value []byte) (r Row[S], err error) {
 
 func appendNodeSample(b []byte, s NodeSample) []byte {
 	b = appendHistogram(appendHistogram(b, s.Latency), s.Sync)
-	return appendNumbers(b, s.Errors, s.Retries, s.CPU.Microseconds(), s.Connections, s.MemoryBytes, s.CPUs, s.DiskUsedBytes, s.DiskCapacityBytes)
+	b = appendNumbers(b, s.Errors, s.Retries, s.CPU.Microseconds(), s.Connections, s.MemoryBytes, s.CPUs, s.DiskUsedBytes, s.DiskCapacityBytes)
+	return appendNumbers(b, s.Reads, s.FollowerReads)
 }
 
 func (d *decoder) nodeSample() NodeSample {
-	return NodeSample{
+	s := NodeSample{
 		Latency: d.histogram(), Sync: d.histogram(), Errors: d.number(), Retries: d.number(), CPU: d.duration(),
 		Connections: d.number(), MemoryBytes: d.number(), CPUs: d.number(), DiskUsedBytes: d.number(), DiskCapacityBytes: d.number(),
 	}
+	if d.Len() > 0 {
+		s.Reads, s.FollowerReads = d.number(), d.number()
+	}
+	return s
 }
 
 func appendHistogram(b []byte, h Histogram) []byte {

@@ -20,6 +20,10 @@ func readMetrics(families []*dto.MetricFamily) (s NodeSample) {
 			s.Errors = int64(valueOf(f))
 		case "spanlite_sql_retries_total":
 			s.Retries = int64(valueOf(f))
+		case "spanlite_store_reads_total":
+			s.Reads = int64(valueOf(f))
+		case "spanlite_store_follower_reads_total":
+			s.FollowerReads = int64(valueOf(f))
 		case "spanlite_sql_connections":
 			s.Connections = int64(valueOf(f))
 		case "spanlite_disk_capacity_bytes":

@@ -27,6 +27,8 @@ type NodeSample struct {
 	Latency, Sync   Histogram
 	Errors, Retries int64
 	CPU             time.Duration
+	// Reads counts the read batches that the replicas of the node have served, and FollowerReads those without the lease.
+	Reads, FollowerReads int64
 	// Connections and MemoryBytes are the highest sampled values.
 	Connections, MemoryBytes int64
 	// The remaining fields are the last sampled values. DiskUsedBytes includes the files of other programs.
@@ -37,6 +39,7 @@ type NodeSample struct {
 func (s NodeSample) since(earlier NodeSample) NodeSample {
 	s.Latency, s.Sync = s.Latency.minus(earlier.Latency), s.Sync.minus(earlier.Sync)
 	s.Errors, s.Retries, s.CPU = max(s.Errors-earlier.Errors, 0), max(s.Retries-earlier.Retries, 0), max(s.CPU-earlier.CPU, 0)
+	s.Reads, s.FollowerReads = max(s.Reads-earlier.Reads, 0), max(s.FollowerReads-earlier.FollowerReads, 0)
 	return s
 }
 
@@ -45,6 +48,7 @@ func mergeNodeSamples(samples []NodeSample) (sum NodeSample) {
 	for _, s := range samples {
 		sum.Latency, sum.Sync = sum.Latency.plus(s.Latency), sum.Sync.plus(s.Sync)
 		sum.Errors, sum.Retries, sum.CPU = sum.Errors+s.Errors, sum.Retries+s.Retries, sum.CPU+s.CPU
+		sum.Reads, sum.FollowerReads = sum.Reads+s.Reads, sum.FollowerReads+s.FollowerReads
 		sum.Connections, sum.MemoryBytes = max(sum.Connections, s.Connections), max(sum.MemoryBytes, s.MemoryBytes)
 		sum.CPUs, sum.DiskUsedBytes, sum.DiskCapacityBytes = s.CPUs, s.DiskUsedBytes, s.DiskCapacityBytes
 	}

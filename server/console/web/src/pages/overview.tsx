@@ -21,6 +21,8 @@ interface NodeSample {
   memory: number;
   disk: number | null;
   sync_p99: number | null;
+  reads: number | null;
+  follower_reads: number | null;
 }
 
 /** The step is the resolution in spanlite_history. It is in seconds, like the length. */
@@ -102,6 +104,8 @@ function Charts({ period, nodes }: { period: Period; nodes: number[] }) {
             <Chart title="CPU" times={times} lines={byNode("cpu")} format={percent} />
             <Chart title="Disk space in use" times={times} lines={byNode("disk")} format={percent} />
             <Chart title="Time of a disk sync, p99" times={times} lines={byNode("sync_p99")} format={duration} />
+            <Chart title="Reads per second" times={times} lines={byNode("reads")} format={approximate} />
+            <Chart title="Of these, as a follower" times={times} lines={byNode("follower_reads")} format={approximate} />
           </div>
         );
       }}
