@@ -16,6 +16,13 @@ type Sender interface {
 	Send(ctx context.Context, b *Batch) error
 }
 
+// Locator is a Sender that knows where ranges are.
+type Locator interface {
+	// Local reports whether this node is probably the leaseholder of all keys in [start, end). With reads, a read lease is enough, and the call
+	// counts as demand for one.
+	Local(start, end keys.Key, reads bool) bool
+}
+
 // Batch is a list of operations at one timestamp, for one transaction or without one. An operation sees the writes of earlier
 // operations in the batch. Within one range, the whole batch is atomic. kv/dist splits a batch that spans ranges. Such a batch is
 // atomic only as part of a transaction.
@@ -92,6 +99,9 @@ type Header struct {
 	// AnyReplica permits a follower read. The batch must consist of plain reads, and its transaction must have no writes and no
 	// uncertainty interval. The results are the same as at the leaseholder.
 	AnyReplica bool
+	// LocalReplica permits the replica on the sender's store to serve the batch under a read lease. The batch must consist of plain reads, and its
+	// transaction must have stored no writes. The results are the same as at the leaseholder. LocalReplica is not sent over the network.
+	LocalReplica bool
 
 	// Inconsistent reads ignore the lease, latches, locks and intents. They are only for the range directory and for inspection.
 	Inconsistent bool

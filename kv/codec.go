@@ -569,11 +569,9 @@ func appendOpResult(dst []byte, o *Op) []byte {
 	if o.Found {
 		f |= resFound
 	}
-	if o.Kind == OpGet {
-		if o.Value != nil {
-			f |= resValue
-			dst = appendBytes(dst, o.Value)
-		}
+	if (o.Kind == OpGet || o.Kind == OpReadLease) && o.Value != nil {
+		f |= resValue
+		dst = appendBytes(dst, o.Value)
 	}
 	if o.Result != 0 {
 		f |= resResult

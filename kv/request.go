@@ -169,6 +169,14 @@ const (
 	OpTidy
 	// OpLastRead looks Key up in the timestamp cache. Results: TS, which is at or above all reads of Key.
 	OpLastRead
+	// OpReadLease asks for a read lease on the keys from Key to EndKey (exclusive), for the replica on the batch's GatewayNode. The keys must be
+	// the part of one table that is in the range, and the operation must be alone in its batch. RefreshFrom identifies the leaseholder whose lease it
+	// renews. Results: Found, which is false after a refusal, TS, the end of the lease, and Value (kv/replica/readlease.go).
+	OpReadLease
+	// OpRecall goes from a leaseholder to the holder of a read lease, which stops serving the keys from Key to EndKey (exclusive), or Key alone,
+	// until it has applied the next write. The first operation of the batch has the leaseholder's state in Value, and the lowest timestamp of the
+	// write in RefreshFrom. With Commit, it ends all read leases instead. Results: TS, which is at or above all reads of the keys.
+	OpRecall
 
 	opKindEnd
 )
@@ -208,6 +216,8 @@ var requests = [opKindEnd]request{
 	OpQueryWrites:   {"QueryWrites", Unreplicated, idempotent, LatchRead, DivideKey, SeesRows},
 	OpTidy:          {"Tidy", Writes, idempotent, LatchTidy, DivideNever, Unordered},
 	OpLastRead:      {"LastRead", VerifiesRows, idempotent, LatchRead, DivideKey, Unordered},
+	OpReadLease:     {"ReadLease", Unreplicated, idempotent, LatchOnDemand, DivideNever, Unordered},
+	OpRecall:        {"Recall", Unreplicated, idempotent, LatchOnDemand, DivideNever, Unordered},
 }
 
 // Effect says what an operation does to the state of its range.

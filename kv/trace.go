@@ -23,6 +23,8 @@ type TraceCounts struct {
 	Requests, Ranges, Nodes int64
 	// Rows and Bytes count the data from other nodes.
 	Rows, Bytes int64
+	// FollowerReads counts the requests that a replica has served under a read lease.
+	FollowerReads int64
 	// Retries counts requests to replicas that could not serve them.
 	Retries int64
 	// LockWaits counts how often a request has waited for another transaction.
@@ -111,6 +113,7 @@ func (t *Trace) Add(c TraceCounts, ranges []keys.RangeID, nodes []keys.NodeID) {
 		t.nodes[id] = struct{}{}
 	}
 	t.Requests, t.Rows, t.Bytes, t.Retries, t.LockWaits = t.Requests+c.Requests, t.Rows+c.Rows, t.Bytes+c.Bytes, t.Retries+c.Retries, t.LockWaits+c.LockWaits
+	t.FollowerReads += c.FollowerReads
 }
 
 func (t *Trace) initLocked() {

@@ -80,6 +80,8 @@ type Config struct {
 	SQLMemoryBytes int64
 	// NoRowCache leaves all of CacheBytes to the block cache. It also turns blind writes off (txn/DESIGN.md).
 	NoRowCache bool
+	// EagerReadLeases gives each follower read leases at once, however far away it is, and whatever they cost the writes. It is for tests.
+	EagerReadLeases bool
 	// TempBytes limits the temporary files of all queries together. They are in the store's folder, or in the system's temporary
 	// folder if the store is in memory. Default: a quarter of the free disk space, but at most 32 GB.
 	TempBytes int64

@@ -16,6 +16,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/placement"
+	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/kv/rpc"
 	"github.com/spanlite/spanlite/kv/storage"
 	"github.com/spanlite/spanlite/kv/store"
@@ -104,6 +105,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 			Graph: c.graph, Sender: &p.upper, Coordinator: c.coordinatorState, FindLocks: finder.Find,
 			Unordered: isCatalogKey, InOrder: catalog.InOrder,
 		}),
+		Replica:             replica.Config{EagerReadLeases: p.cfg.EagerReadLeases},
 		RangeMaxBytes:       p.cfg.RangeMaxBytes,
 		GCTTL:               c.retention.GCTTL,
 		SpanTTLs:            c.spanTTLs,
@@ -125,7 +127,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	c.registry.SetStoreAlive(c.store.Host().Liveness().StoreAlive)
 	local, remote := traced(tracer, c.store, priorityTransport{c.dialer, &p.upper})
 	c.dist = dist.New(dist.Config{
-		Clock: c.clock, LocalStore: c.identity.Store, Local: local, LocalFirstRange: c.store.FirstRange,
+		Clock: c.clock, LocalStore: c.identity.Store, Local: local, Followers: c.store, LocalFirstRange: c.store.FirstRange,
 		Transport: c.prober.Requests.Transport(remote), Nodes: c.registry.Nodes, Distance: c.registry.Distance, Together: true,
 	})
 	c.backend = local
@@ -148,7 +150,7 @@ func (c *cluster) start() error {
 	c.registry.Seed(c.net.roster.Records()) // from now on, upper.met does this
 	c.registerCalls()
 	c.net.service.SetStore(priorityBackend{c.backend, c.proc.scheduler})
-	if err := c.store.Start(store.Cluster{Sender: c.dist, Learn: c.dist.Learn, Peers: c.dialer}); err != nil {
+	if err := c.store.Start(store.Cluster{Sender: c.dist, Learn: c.dist.Learn, Peers: c.dialer, Transport: c.dialer}); err != nil {
 		return err
 	}
 	c.proc.spawn(c.time.Run)

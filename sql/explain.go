@@ -316,6 +316,9 @@ func clusterFacts(c kv.TraceCounts) []explain.Fact {
 		{"Lock Waits", c.LockWaits}, {"Retries", c.Retries}} {
 		out = append(out, explain.Fact{Key: f.key, Value: strconv.FormatInt(f.n, 10)})
 	}
+	if c.FollowerReads > 0 {
+		out = append(out, explain.Fact{Key: "Follower Reads", Value: strconv.FormatInt(c.FollowerReads, 10)})
+	}
 	return out
 }
 

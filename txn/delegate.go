@@ -106,6 +106,7 @@ func (d *Delegation) Export(t *Txn, node keys.NodeID, role Role) {
 // and returns its error. The caller must call Finish, Abandon or Grant.Commit before Close.
 func (d *Delegation) Begin(db *DB, opts Options, refuse func() error) *Txn {
 	t := db.pool.Get().(*Txn)
+	db.cfg.Clock.NoteClient()
 	opts.Isolation, opts.delegate = d.meta.Isolation, delegateOptions{d.meta.Seq, d.role, refuse}
 	t.opts, t.reserved, t.status, t.meta = opts, 0, statusOpen, d.meta
 	t.entry = registryEntry{delegate: true, number: d.number}

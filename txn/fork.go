@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv"
 )
 
 // Fork reads the snapshot of a transaction on another goroutine, without locks. The transaction's goroutine ends it with Join or Discard.
@@ -34,7 +34,7 @@ func (t *Txn) Fork(at Snapshot, start, end []byte) Fork {
 		return nil
 	}
 	f := t.db.pool.Get().(*Txn)
-	f.opts = Options{ReadOnly: true, AsOf: t.opts.AsOf, AnyReplica: t.anyReplica()}
+	f.opts = Options{ReadOnly: true, AsOf: t.opts.AsOf, AnyReplica: t.anyReplica(), LocalReplica: t.localReplica()}
 	f.meta = t.meta
 	f.meta.Anchor, f.meta.IgnoredSeqs, f.meta.Siblings = slices.Clone(t.meta.Anchor), slices.Clone(t.meta.IgnoredSeqs), nil
 	f.snapshot.observed.Reset(t.snapshot.observed.Own())
@@ -69,14 +69,13 @@ func (f fork) Discard() {
 	f.t.Close()
 }
 
-// localSender is a kv.Sender that knows where ranges are.
-type localSender interface {
-	Local(start, end keys.Key) bool
-}
+// Local reports whether this node is probably the leaseholder of all keys in [start, end).
+func (t *Txn) Local(start, end []byte) bool { return t.local(start, end, false) }
 
-// Local reports whether this node is probably the leaseholder of all keys in [start, end). If so, the reads run on this node's
-// processors.
-func (t *Txn) Local(start, end []byte) bool {
-	s, ok := t.db.cfg.Sender.(localSender)
-	return t.IsTemporary(start) || ok && s.Local(start, end)
+// ReadsLocally reports whether plain reads of [start, end) will probably run on this node's processors, as the leaseholder or under a read lease.
+func (t *Txn) ReadsLocally(start, end []byte) bool { return t.local(start, end, t.localReplica()) }
+
+func (t *Txn) local(start, end []byte, reads bool) bool {
+	s, ok := t.db.cfg.Sender.(kv.Locator)
+	return t.IsTemporary(start) || ok && s.Local(start, end, reads)
 }

@@ -160,6 +160,7 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 		b.AnyReplica = plain && t.anyReplica() && m.UncertaintyLimit <= m.ReadTS
 		b.Fresh = plain && t.snapshot.binding != fixed && !t.snapshot.stale && t.opts.AsOf.IsZero()
 	}
+	b.LocalReplica = plain && !b.AnyReplica && t.localReplica()
 	err := t.db.cfg.Sender.Send(ctx, b)
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
 	if err == nil && !plain {
@@ -175,6 +176,9 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 
 // anyReplica reports whether followers may serve the reads at the transaction's snapshot.
 func (t *Txn) anyReplica() bool { return (t.snapshot.stale || t.opts.AnyReplica) && t.stored.empty() }
+
+// localReplica reports whether a read lease of this node may serve the transaction's plain reads.
+func (t *Txn) localReplica() bool { return t.opts.LocalReplica && t.stored.empty() }
 
 // move moves a snapshot forward that has no recorded reads.
 func (r *reading) move(ts hlc.Timestamp) {

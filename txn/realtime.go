@@ -17,8 +17,8 @@ import (
 // The timestamp cache only protects keys that the snapshot has already read. For all other keys, a later commit needs a later
 // timestamp. Two rules provide it:
 //
-//   - A transaction that keeps its snapshot first waits until the clocks of all nodes have passed it (hold). At REPEATABLE READ, it also
-//     waits for one round trip to range 1 (snapshotsKey).
+//   - A transaction that keeps its snapshot first waits until the clocks of all nodes have passed it (hold). Within one site, they already
+//     have, because the snapshot is slightly in the past (skipHeldWrites). At REPEATABLE READ, it also reads keys.Snapshots.
 //   - A commit takes the present time of its node (approachPresent).
 //
 // A SERIALIZABLE transaction cannot commit above a change of its reads (I12). It takes the timestamp just below the first such change
@@ -30,11 +30,6 @@ import (
 // transactions that have changed its reads. If these have committed as late as possible, W fails only if one of them has
 // committed before a reader of W. That is the "dangerous structure" at which PostgreSQL fails, too (Ports and Grittner,
 // "Serializable Snapshot Isolation in PostgreSQL", VLDB 2012, section 3.3).
-
-// snapshotsKey lets a commit in the past find the snapshots of REPEATABLE READ on other nodes. Each such snapshot notes a read of this
-// key, and the commit asks for the latest read. So neither depends on any node but the leaseholder of range 1. A lone node needs only
-// DB.heldSnapshot, because the transactions of a node that joins it begin later.
-var snapshotsKey = keys.System("snapshots")
 
 // Sequences describes the sequences whose numbers a transaction may store without having drawn them. For example, a pool of connections
 // draws a key on one connection, and inserts the row on another. If the insert committed below the counter, a copy of that moment would
@@ -48,6 +43,19 @@ type Sequences interface {
 // PostgreSQL's snapshots never see a later commit.
 const nearWaitMax = 10 * time.Millisecond
 
+// skipHeldWrites moves a new snapshot above READ COMMITTED back by hlc.Hold. The writes of this last moment are still hidden, so the
+// snapshot need not have them. floor is the commit timestamp from before the snapshot.
+func (t *Txn) skipHeldWrites(floor hlc.Timestamp) {
+	m := &t.meta
+	if m.Isolation == kv.ReadCommitted || !t.opts.ForClient || m.UncertaintyLimit == hlc.Max || t.db.cfg.Clock.Alone() {
+		return
+	}
+	m.UncertaintyLimit = m.UncertaintyLimit.Add(-hlc.Hold)
+	m.ReadTS = min(m.ReadTS, m.UncertaintyLimit)
+	m.WriteTS = max(floor, m.ReadTS)
+	t.snapshot.observed.Reset(m.ReadTS)
+}
+
 // hold does the work of ForStatements.
 func (t *Txn) hold(ctx context.Context) error {
 	db := t.db
@@ -55,8 +63,10 @@ func (t *Txn) hold(ctx context.Context) error {
 		return t.awaitClocks(ctx, nearWaitMax)
 	}
 	err := t.endUncertainty(ctx)
-	if err == nil && !db.cfg.Clock.Alone() && !invariant.Mutated(invariant.HideSnapshots) { // this is a part of the wait for the clocks
-		_, err = db.sendSnapshotsOp(ctx, kv.OpNoteRead, t.meta.ReadTS)
+	if err == nil && !db.cfg.Clock.Alone() && !invariant.Mutated(invariant.HideSnapshots) {
+		b := t.extraBatch(1)
+		b.Ops[0], b.LocalReplica, b.Trace = kv.Op{Kind: kv.OpGet, Key: keys.Snapshots}, t.opts.LocalReplica, nil
+		err = db.cfg.Sender.Send(ctx, b)
 	}
 	if err == nil {
 		err = t.awaitClocks(ctx, math.MaxInt64)
@@ -75,9 +85,9 @@ func (t *Txn) awaitClocks(ctx context.Context, waitMax time.Duration) error {
 	return err
 }
 
-// sendSnapshotsOp sends an operation on snapshotsKey, and returns its result TS.
-func (db *DB) sendSnapshotsOp(ctx context.Context, kind kv.OpKind, ts hlc.Timestamp) (hlc.Timestamp, error) {
-	b := kv.Batch{Header: kv.Header{ReadTS: ts, GatewayNode: db.cfg.Node}, Ops: []kv.Op{{Kind: kind, Key: snapshotsKey}}}
+// latestSnapshot returns a timestamp at or above the snapshots of REPEATABLE READ on all nodes.
+func (db *DB) latestSnapshot(ctx context.Context) (hlc.Timestamp, error) {
+	b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}, Ops: []kv.Op{{Kind: kv.OpLastRead, Key: keys.Snapshots}}}
 	err := db.cfg.Sender.Send(ctx, &b)
 	return b.Ops[0].TS, err
 }
@@ -132,7 +142,7 @@ func (m *committer) approachPresent(ctx context.Context) error {
 		m.reachFloor()
 	}
 	if to < now && !t.db.cfg.Clock.Alone() {
-		latest, err := t.db.sendSnapshotsOp(ctx, kv.OpLastRead, 0)
+		latest, err := t.db.latestSnapshot(ctx)
 		if err != nil {
 			return err
 		}

@@ -39,7 +39,9 @@ func (t *Txn) StepStatement() bool {
 	if t.status != statusOpen || !t.opts.AsOf.IsZero() || t.meta.Isolation != kv.ReadCommitted && t.snapshot.binding == fixed {
 		return false
 	}
+	floor := t.meta.WriteTS
 	t.beginTimestamp(t.db.cfg.Clock.Now())
+	t.skipHeldWrites(floor)
 	return true
 }
 

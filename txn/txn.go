@@ -31,6 +31,8 @@ type Options struct {
 	AsOf hlc.Timestamp
 	// AnyReplica lets the nearest replica serve the reads at AsOf.
 	AnyReplica bool
+	// LocalReplica lets the replicas on this node serve plain reads under read leases, and ask for such leases.
+	LocalReplica bool
 	// NoJointCommit makes a commit in several ranges use intents, even if one store leads all of them.
 	NoJointCommit bool
 	// LockTimeout limits each wait for a lock. 0 means no limit.
@@ -137,8 +139,13 @@ func (db *DB) Begin(opts Options) *Txn {
 	t.meta = kv.TxnMeta{
 		ID: db.newID(), StartTS: now, Isolation: opts.Isolation, GatewayNode: db.cfg.Node,
 	}
-	t.setReadTS(now)
-	if !opts.AsOf.IsZero() {
+	if opts.ForClient {
+		db.cfg.Clock.NoteClient()
+	}
+	if t.setReadTS(now); opts.AsOf.IsZero() {
+		t.skipHeldWrites(0)
+		t.meta.StartTS = t.meta.ReadTS
+	} else {
 		t.SetAsOf(now)
 	}
 	return t

@@ -77,7 +77,7 @@ func (s *Sender) send(ctx context.Context, l *level, b *kv.Batch) error {
 	if l == nil {
 		return s.Next.Send(ctx, b)
 	}
-	b.AnyReplica = false
+	b.AnyReplica, b.LocalReplica = false, false
 	r := request{Sender: s, l: l, b: b}
 	reads, needed := true, false
 	for i := range b.Ops {
@@ -159,10 +159,8 @@ func (r *request) probe(ctx context.Context, probes ...*probe) error {
 	return err
 }
 
-// Local reports whether Next says that this node is the leaseholder of all keys in [start, end).
-func (s *Sender) Local(start, end keys.Key) bool {
-	next, ok := s.Next.(interface {
-		Local(start, end keys.Key) bool
-	})
-	return ok && next.Local(start, end)
+// Local implements kv.Locator.
+func (s *Sender) Local(start, end keys.Key, reads bool) bool {
+	next, ok := s.Next.(kv.Locator)
+	return ok && next.Local(start, end, reads)
 }

@@ -26,7 +26,7 @@ func (s *Sender) divide(ctx context.Context, b *kv.Batch, first *kv.RangeDescrip
 		switch o.Kind.Division() {
 		case kv.DivideScan:
 			if (o.MaxRows != 0 || o.MaxBytes != 0) && !o.AnyOrder && o.Mode != kv.ScanKeys {
-				ordered = ordered || !s.inOneRemoteRange(o)
+				ordered = ordered || !s.inOneRemoteRange(b, o)
 			}
 		case kv.DivideNever:
 			return &kv.CrossRangeError{Within: first}
@@ -60,7 +60,7 @@ func (s *Sender) fewLocalGets(b *kv.Batch) bool {
 	}
 	for i := range b.Ops {
 		o := &b.Ops[i]
-		if e := s.cache.get(o.Key); o.Kind != kv.OpGet || e == nil || e.leaseholder.Load() != uint32(s.cfg.LocalStore) {
+		if e := s.cache.get(o.Key); o.Kind != kv.OpGet || e == nil || !s.isLocal(e, o.Key, b.LocalReplica) {
 			return false
 		}
 	}
@@ -69,9 +69,9 @@ func (s *Sender) fewLocalGets(b *kv.Batch) bool {
 
 // inOneRemoteRange reports whether o is a plain scan in one range of another leaseholder, as far as the cache knows. Its limit does not
 // concern other ranges, so it can run in parallel with the other operations. A local scan would not be worth a goroutine.
-func (s *Sender) inOneRemoteRange(o *kv.Op) bool {
+func (s *Sender) inOneRemoteRange(b *kv.Batch, o *kv.Op) bool {
 	e := s.cache.get(o.Key)
-	return o.Lock == kv.LockNone && e != nil && within(e.desc, o.Key, o.EndKey) && !s.Local(o.Key, o.EndKey)
+	return o.Lock == kv.LockNone && e != nil && within(e.desc, o.Key, o.EndKey) && !s.isLocal(e, o.Key, b.LocalReplica)
 }
 
 // endLast first sends all operations except OpEndTxn. It sends OpEndTxn after all others have succeeded.

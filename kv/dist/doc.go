@@ -11,6 +11,7 @@
 // Small parts for the same remote store share a request (together.go). If the store refuses some of them, these are sent again separately.
 // A one-phase commit whose ranges are all led by one store can be a joint commit (kv.EndTxn.Joint).
 //
+// A read with kv.Header.LocalReplica is first offered to the replica on this store, which serves it if it has a read lease.
 // A read of the past (kv.Header.AnyReplica) goes to the nearest replica first. If this replica cannot serve the read, it
 // names the leaseholder, like any replica without the lease.
 //

@@ -40,6 +40,14 @@ func (e *SendError) Unwrap() error { return e.Cause }
 // Unsent reports whether the request has certainly had no effect. It serves layers that do not import this package.
 func (e *SendError) Unsent() bool { return !e.Sent }
 
+// Followers serves reads under read leases. kv/store implements it.
+type Followers interface {
+	// ReadAsFollower executes a batch in the range b.RangeID if it can do so at once.
+	ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool, err error)
+	// HasReadLease reports whether ReadAsFollower will probably serve the table of key.
+	HasReadLease(id keys.RangeID, key keys.Key) bool
+}
+
 // Config configures a Sender.
 type Config struct {
 	// Clock provides the timestamps for requests to other nodes, and is moved forward by their replies. Required.
@@ -47,6 +55,8 @@ type Config struct {
 	// LocalStore and Local are the store in this process. They are zero and nil for a client without a store.
 	LocalStore keys.StoreID
 	Local      kv.Sender
+	// Followers has the replicas of the local store that may have read leases. It is nil if there are none.
+	Followers Followers
 	// LocalFirstRange returns the descriptor of range 1 if the local store has a replica of it, and nil otherwise. May be nil.
 	LocalFirstRange func() *kv.RangeDescriptor
 	// Transport sends batches to other nodes. It is nil in a cluster of one node.
@@ -143,11 +153,34 @@ func (s *Sender) Send(ctx context.Context, b *kv.Batch) error {
 	return s.route(ctx, b, time.Time{})
 }
 
-// Local reports whether this store is the leaseholder of all keys in [start, end), as far as the cache knows.
-func (s *Sender) Local(start, end keys.Key) bool {
+// follows reports whether the local store has a replica of a range whose lease is known to be elsewhere.
+func (s *Sender) follows(e *entry) bool {
+	if at := keys.StoreID(e.leaseholder.Load()); s.cfg.Followers == nil || at == 0 || at == s.cfg.LocalStore {
+		return false
+	}
+	_, ok := e.desc.Replica(s.cfg.LocalStore)
+	return ok
+}
+
+// readAsFollower lets the local replica serve a batch in the range of e, if it has a read lease.
+func (s *Sender) readAsFollower(ctx context.Context, e *entry, b *kv.Batch) (served bool, err error) {
+	if !b.LocalReplica || !s.follows(e) {
+		return false, nil
+	}
+	b.RangeID, b.RangeGeneration = e.desc.RangeID, e.desc.Generation
+	if served, err = s.cfg.Followers.ReadAsFollower(ctx, b); served && b.Trace != nil {
+		local, _ := e.desc.Replica(s.cfg.LocalStore)
+		b.Trace.Answered(b.RangeID, local.Node, b, nil, false)
+		b.Trace.Add(kv.TraceCounts{FollowerReads: 1}, nil, nil)
+	}
+	return served, err
+}
+
+// Local implements kv.Locator, as far as the cache knows.
+func (s *Sender) Local(start, end keys.Key, reads bool) bool {
 	for s.cfg.Local != nil {
 		e := s.cache.get(start)
-		if e == nil || !e.desc.Contains(start) || e.leaseholder.Load() != uint32(s.cfg.LocalStore) {
+		if e == nil || !e.desc.Contains(start) || !s.isLocal(e, start, reads) {
 			break
 		}
 		if bytes.Compare(end, e.desc.End) <= 0 {
@@ -156,6 +189,11 @@ func (s *Sender) Local(start, end keys.Key) bool {
 		start = e.desc.End
 	}
 	return false
+}
+
+// isLocal is Local for the table of one key in the range of e.
+func (s *Sender) isLocal(e *entry, key keys.Key, reads bool) bool {
+	return e.leaseholder.Load() == uint32(s.cfg.LocalStore) || reads && s.follows(e) && s.cfg.Followers.HasReadLease(e.desc.RangeID, key)
 }
 
 // fits reports whether all operations are in the range.
@@ -322,6 +360,11 @@ func (s *Sender) route(ctx context.Context, b *kv.Batch, began time.Time) error 
 		}
 		if !locksFit(e.desc, b) {
 			return &kv.CrossRangeError{Within: e.desc}
+		}
+		if a.cause == nil {
+			if served, err := s.readAsFollower(ctx, e, b); served {
+				return err
+			}
 		}
 		target, ok := s.choose(e, b, &a)
 		if !ok {

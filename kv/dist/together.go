@@ -21,7 +21,8 @@ const bundleMax, smallPartBytes, smallPageBytes = 8, 64 << 10, 4 << 20
 func (s *Sender) bundle(parts []*part) (bundles [][]*part) {
 	for i, p := range parts {
 		at := -1
-		if to, ok := p.entry.lease(); ok && s.cfg.Together && to.Store != s.cfg.LocalStore && s.reachable(to) && p.mayShare(len(parts)) {
+		if to, ok := p.entry.lease(); ok && s.cfg.Together && s.reachable(to) && p.mayShare(len(parts)) &&
+			!s.isLocal(p.entry, p.batch.Ops[0].Key, p.batch.LocalReplica) {
 			p.to = to
 			at = slices.IndexFunc(bundles, func(b []*part) bool { return b[0].to.Store == to.Store && len(b) < bundleMax })
 		}

@@ -31,8 +31,7 @@
 //   - I12. evaluation.verifyReads and the refresh of the coordinator check it. A commit cannot see the reads in other ranges.
 //   - I13. evaluation.verifyLocks checks it. The loss of a lock is normal, so the transaction retries.
 //   - I14. Not local: only clients know what was reported. It follows from I11.
-//   - I15. Replica.closedTableLocked asserts that the applied index never falls below that of a promise in use. The simulator checks the
-//     reads themselves.
+//   - I15. Not local: it relates the reads of one replica to the writes of another. The simulator checks the reads.
 package invariant
 
 import "fmt"

@@ -43,10 +43,26 @@ const (
 	SickKeepsLeases Mutation = "sick-keeps-leases"
 	// SkipSnapshotWait lets REPEATABLE READ begin before the clocks of the other nodes have passed its snapshot.
 	SkipSnapshotWait Mutation = "skip-snapshot-wait"
+	// SkipHold shows and acknowledges a write before hlc.Hold has passed.
+	SkipHold Mutation = "skip-hold"
 	// ForgetClosed lets writes ignore the timestamps that the leaseholder has closed (I15).
 	ForgetClosed Mutation = "forget-closed"
 	// IgnoreClosed lets a follower serve reads above its closed timestamp (I15).
 	IgnoreClosed Mutation = "ignore-closed"
+	// SkipRecall writes keys without telling the holders of read leases.
+	SkipRecall Mutation = "skip-recall"
+	// ForgetFollowerReads lets a write go below the reads that the holders of read leases report.
+	ForgetFollowerReads Mutation = "forget-follower-reads"
+	// IgnoreSilentHolders lets a write proceed while the read lease of a node that does not answer is still valid.
+	IgnoreSilentHolders Mutation = "ignore-silent-holders"
+	// EndRecallsEarly tells the holders of read leases that a write has ended while it is still being replicated.
+	EndRecallsEarly Mutation = "end-recalls-early"
+	// GrantBesideWrites grants a read lease without waiting for the writes that have begun.
+	GrantBesideWrites Mutation = "grant-beside-writes"
+	// KeepReadLeases splits a range and transfers its lease without revoking the read leases.
+	KeepReadLeases Mutation = "keep-read-leases"
+	// ForgetReadLeases lets a new leaseholder ignore the read leases of its predecessor.
+	ForgetReadLeases Mutation = "forget-read-leases"
 	// ForgetReplicas reduces the wanted number of replicas when nodes are about to leave, and removes replicas without checking
 	// how many remain.
 	ForgetReplicas Mutation = "forget-replicas"
@@ -96,7 +112,8 @@ var Mutations = []Mutation{
 	TrustReceipts,
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
-	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots,
+	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots, SkipHold,
+	SkipRecall, ForgetFollowerReads, IgnoreSilentHolders, EndRecallsEarly, GrantBesideWrites, KeepReadLeases, ForgetReadLeases,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
 	TidyVoidVersions,
 }

@@ -364,3 +364,7 @@ func decodeEscaped(dst []byte, b []byte) (key, rest []byte, err error) {
 	}
 	return nil, nil, fmt.Errorf("keys: unterminated escaped key")
 }
+
+// Snapshots lets a commit in the past find the snapshots of REPEATABLE READ on other nodes (txn/realtime.go). Each such snapshot reads this key,
+// which never has a value, and the commit asks for the latest read.
+var Snapshots = System("snapshots")

@@ -45,9 +45,16 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 				return nil, err
 			}
 		}
+		g := r.grantor.Load()
+		if quiet == &everything {
+			if _, err := g.revoke(ctx); err != nil {
+				r.release(guard)
+				return nil, err
+			}
+		}
 		now = r.cfg.Clock.Now()
 		l, ok := r.lease(now, 0)
-		if !ok {
+		if !ok || r.grantor.Load() != g {
 			r.release(guard)
 			continue
 		}
@@ -391,6 +398,10 @@ func (r *Replica) TransferLease(ctx context.Context, to keys.StoreID) error {
 	if !held {
 		r.release(guard)
 		return r.notLeaseholder(l)
+	}
+	if err := r.endReadLeases(ctx, l.Term); err != nil {
+		r.release(guard)
+		return err
 	}
 	if err := r.handOver(ctx, l.Term); err != nil {
 		r.release(guard)

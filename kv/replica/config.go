@@ -44,6 +44,8 @@ type Config struct {
 	// ProposalWait limits how long a request waits for its proposal to be applied. After that the outcome is ambiguous, because
 	// the quorum may be lost. The default is 10 s.
 	ProposalWait time.Duration
+	// EagerReadLeases makes a follower ask for a read lease at each read, whatever this costs the writes. It is for tests.
+	EagerReadLeases bool
 	// MaxCommandBytes is the maximum size of a command. The default is 24 MB.
 	MaxCommandBytes int
 }
@@ -135,6 +137,9 @@ type Hooks struct {
 	Served func(b *kv.Batch, rows, writeBytes int)
 	// FollowerRead is called for each batch that the replica has served without the lease.
 	FollowerRead func()
+	// MayGrant reports whether a node should get read leases for a range. If it is set, Recall must send a batch to the replica on a node.
+	MayGrant func(d *kv.RangeDescriptor, to keys.NodeID) bool
+	Recall   func(ctx context.Context, to keys.NodeID, b *kv.Batch) error
 	// Wait is called before a request waits for another transaction, and its result afterwards.
 	Wait func() (done func())
 	// Background runs f on a goroutine of the store, with a sender that reaches all ranges. It must not block.

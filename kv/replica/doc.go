@@ -6,9 +6,10 @@
 //	Send      bounds; clock >= timestamp; lease covers the timestamp (I6..I8)
 //	  latches on the keys (kv/latch); then lease and bounds once more
 //	  Participant.Sequence   locks: go on, or wait without latches and come back
+//	  write:  recall its keys from the holders of read leases
 //	  Participant.Evaluate   results and physical writes; may ask to wait, too
 //	  read:   enter its timestamp in the timestamp cache; done
-//	  write:  command -> Group.Propose -> applied here
+//	  write:  command -> Group.Propose -> applied here; hlc.Hold has passed
 //	  Participant.Finish     release the locks of ended transactions
 //	  release the latches
 //
@@ -101,8 +102,9 @@
 //
 // # Follower reads
 //
-// A replica without the lease serves reads at or below a closed timestamp (follower.go, I15). It asks the leaseholder to
-// close one when such reads arrive. DESIGN.md has the protocol and its proof.
+// A replica without the lease serves reads under a promise of the leaseholder, for which it asks when such reads arrive (follower.go, I15). The promise is
+// a closed timestamp for reads of the past, or a read lease for reads of the present. The leaseholder tells the holders of read leases about each write
+// before it evaluates the write (readlease.go). DESIGN.md has the protocol and its proof.
 //
 // # Waits for commits
 //

@@ -2,220 +2,128 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/tscache"
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
-// This file serves reads of the past without the lease. DESIGN.md shows why their results are correct (I15).
+// This file serves reads without the lease of the range. They rely on a promise of the leaseholder for one table. A promise for the past is a
+// closed timestamp, and one that reaches into the future is a read lease (readlease.go). DESIGN.md shows why the results are correct (I15).
 
 const (
 	// closeLagMin is the least age of a timestamp that is closed. Shorter transactions never notice closed timestamps.
 	closeLagMin = time.Second
 	// closeStep is the least distance between two timestamps that a follower asks to close for one table.
 	closeStep = 250 * time.Millisecond
-	// closeTimeout limits a request to close a timestamp.
-	closeTimeout = 5 * time.Second
-	// closedTablesMax is the number of tables for which a replica remembers closed timestamps. Beyond it, it forgets all.
-	closedTablesMax = 1024
+	// askTimeout limits a request for a promise.
+	askTimeout = 5 * time.Second
+	// tablesMax is the number of tables for which a replica remembers promises. Beyond it, it forgets all.
+	tablesMax = 1024
+	// blocksMax is the number of recalled spans above which a replica treats all keys as recalled.
+	blocksMax = 512
+
+	// A read lease costs a few messages a second. A follower asks for one after demandMin reads within readLeaseTime.
+	demandMin = 8
+	// A recall costs about as much as the message that a local read saves, and it also delays a write. So a follower renews a lease only if
+	// it has served readsPerRecall reads for each recall. Otherwise it pauses, twice as long after each such attempt.
+	readsPerRecall     = 2
+	pauseMin, pauseMax = time.Second, 30 * time.Second
+	// unblockAfter is the least time between two renewals that only ask whether the recalled writes have ended.
+	unblockAfter = 20 * time.Millisecond
 )
 
-// promise is a leaseholder's answer to a kv.OpClose. All writes in span at or below ts are in the log up to index.
+// promise says that the log up to index has all writes in span at or below ts, except for those that the leaseholder recalls.
 type promise struct {
 	span  keys.Span
 	ts    hlc.Timestamp
 	index raftgroup.Index
+	// leased is true for a read lease. Without one, ts is in the past and no write needs a recall.
+	leased bool
 }
 
-// promiseOf returns the promise in the result of a kv.OpClose.
-func promiseOf(o *kv.Op) promise {
+// closedBy returns the promise in the result of a kv.OpClose.
+func closedBy(o *kv.Op) promise {
 	return promise{span: o.Span(), ts: o.TS, index: raftgroup.Index(o.Result)}
 }
 
-// closedFor returns the closed timestamp for the keys of o, or zero.
-func (p *promise) closedFor(o *kv.Op) hlc.Timestamp {
-	if !p.span.Contains(o.Key) || bytes.Compare(o.EndKey, p.span.End) > 0 {
+// until returns the timestamp up to which the promise covers a span, or zero.
+func (p *promise) until(s keys.Span) hlc.Timestamp {
+	if p.ts == 0 || !p.span.Contains(s.Start) || bytes.Compare(s.End, p.span.End) > 0 {
 		return 0
 	}
 	return p.ts
 }
 
-// closedTable has the promises for the part of one table that is in the range. Replica.mu guards it.
-type closedTable struct {
+// followedTable has the promises for the part of one table that is in the range. follower.mu guards it.
+type followedTable struct {
 	// usable is a promise whose index the replica has applied. next, if its index is not zero, still waits for that.
 	usable, next promise
-	// asked is the last timestamp that the replica has asked to close. asking says that the answer has not arrived yet.
-	asked  hlc.Timestamp
-	asking bool
+	// asking says that a request for a promise is under way. closing is the last timestamp that the replica has asked to close.
+	asking  bool
+	closing hlc.Timestamp
+	// stale says that the replica has served reads of the past as the leaseholder.
+	stale bool
+
+	// Since the time counted, clients have wanted to read the table wanted times, and served of these reads have succeeded. recalls is the
+	// number of writes meanwhile.
+	counted                 hlc.Timestamp
+	wanted, served, recalls int
+	// The replica has last asked for a lease at the time asked. It asks for none before pausedUntil. pause is the length of the last pause.
+	asked, pausedUntil hlc.Timestamp
+	pause              time.Duration
 }
 
-// followerMayServe reports whether the batch is a read that needs no lease once its timestamp is closed.
-func followerMayServe(b *kv.Batch) bool {
-	return b.AnyReplica && b.Txn != nil && b.Txn.UncertaintyLimit <= b.Txn.ReadTS && kv.PlainReads(b.Ops)
+// block is a span that a write has recalled. The follower must not serve it before it has applied the write.
+type block struct {
+	span keys.Span
+	// number is that of the recall. The write has no timestamp below from. It is in the log up to index, which is zero while this is unknown.
+	number uint64
+	from   hlc.Timestamp
+	index  raftgroup.Index
 }
 
-// readAsFollower serves the batch if its timestamp is closed. Otherwise, it returns a NotLeaseholderError. It never waits.
-func (r *Replica) readAsFollower(ctx context.Context, b *kv.Batch) (err error) {
-	shape := r.shape.Load()
-	if err := r.checkBounds(b); err != nil {
-		return err
-	}
-	closed, noIntents := r.isClosed(b)
-	if !closed {
-		return r.notLeaseholder(r.Lease())
-	}
-	req := newRequest(r, b)
-	defer req.recycle()
-	req.ReadTS, req.NoIntents, req.Spills = b.Txn.ReadTS, noIntents, r.Spills()
-	if !noIntents {
-		// Without latches, an intent could become a version between the look-up of intents and that of versions.
-		req.snapshot = r.cfg.Engine.NewSnapshot()
-		defer req.snapshot.Close()
-	}
-	err = r.evaluate(ctx, req)
-	// The leaseholder must answer if the read has met an intent, or if data may have been removed before the read saw it.
-	if _, met := errors.AsType[*kv.IntentError](err); met ||
-		shape%2 != 0 || r.shape.Load() != shape || r.refuse.Load() != nil || req.ReadTS <= r.GCThreshold() {
-		err = r.notLeaseholder(r.Lease())
-	}
-	r.p.Finish(req, err)
-	if f := r.cfg.Hooks.FollowerRead; f != nil && err == nil {
-		f()
-	}
-	return err
+// follower is the state of a replica for reads without the lease. The zero value has no promises.
+type follower struct {
+	// mu comes before Replica.mu.
+	mu     sync.Mutex
+	tables map[uint32]*followedTable // by leaseUnit
+	// The read leases are those of the grantor with this epoch. Grants that it has issued before the recall revoked are void.
+	epoch   hlc.Timestamp
+	revoked uint64
+	// reads has the reads under these leases.
+	reads  *tscache.Cache
+	blocks []block
 }
 
-// reshape makes reads without the lease fail until done is called. The caller is about to remove or replace data of the replica.
-func (r *Replica) reshape() (done func()) {
-	r.shape.Add(1)
-	return func() { r.shape.Add(1) }
+// snapshotsUnit is the leaseUnit of keys.Snapshots. No table has this id.
+const snapshotsUnit = math.MaxUint32
+
+// leaseUnit identifies the keys that share a promise with key. These are usually its table. ok is false if followers never serve the key.
+func leaseUnit(key keys.Key) (unit uint32, ok bool) {
+	if unit, _, ok = keys.DecodeTable(key); !ok && bytes.Equal(key, keys.Snapshots) {
+		return snapshotsUnit, true
+	}
+	return unit, ok
 }
 
-// isClosed reports whether the replica has applied all writes that the batch can see. noIntents says that none of them is an
-// intent. If a closed timestamp is missing or will soon be too old, isClosed asks for a later one in the background.
-func (r *Replica) isClosed(b *kv.Batch) (closed, noIntents bool) {
-	ts := b.Txn.ReadTS
-	target := closeTarget(ts, r.cfg.Clock.Now())
-	soon := ts.Add(target.Sub(ts) / 2)
-	var missing map[uint32]*closedTable
-	closed = true
-	r.mu.Lock()
-	for i := range b.Ops {
-		table, _, ok := keys.DecodeTable(b.Ops[i].Key)
-		if !ok {
-			closed = false
-			break
-		}
-		t := r.closedTableLocked(table)
-		until := t.usable.closedFor(&b.Ops[i])
-		closed = closed && (ts <= until || until != 0 && invariant.Mutated(invariant.IgnoreClosed))
-		if target >= ts && until < soon && !t.asking && t.next.index == 0 && target >= t.asked.Add(closeStep) {
-			t.asked, t.asking = target, true
-			if missing == nil {
-				missing = make(map[uint32]*closedTable)
-			}
-			missing[table] = t
-		}
+// unitSpan returns the part of a leaseUnit that is in the range. ok is false if there is none.
+func unitSpan(d *kv.RangeDescriptor, unit uint32) (span keys.Span, ok bool) {
+	prefix := keys.TablePrefix(nil, unit)
+	if unit == snapshotsUnit {
+		prefix = keys.Snapshots
 	}
-	noIntents = r.mu.state.stats.Intents == 0
-	r.mu.Unlock()
-	if f := r.cfg.Hooks.Background; f != nil {
-		for table, t := range missing {
-			f(func(ctx context.Context, s kv.Sender) { r.askToClose(ctx, s, table, t, target) })
-		}
-	}
-	return closed, noIntents
-}
-
-// closeTarget returns the timestamp to close for a read at ts. It is halfway to the present. A later one would serve further reads
-// for longer, and an earlier one would move the commits of fewer writers.
-func closeTarget(ts, now hlc.Timestamp) hlc.Timestamp {
-	return min(ts.Add(now.Sub(ts)/2), now.Add(-closeLagMin))
-}
-
-// closedTableLocked returns the promises for a table at the applied index.
-func (r *Replica) closedTableLocked(table uint32) *closedTable {
-	t := r.mu.closed[table]
-	if t == nil {
-		if r.mu.closed == nil || len(r.mu.closed) >= closedTablesMax {
-			r.mu.closed = make(map[uint32]*closedTable)
-		}
-		t = new(closedTable)
-		r.mu.closed[table] = t
-	}
-	if t.next.index != 0 && t.next.index <= r.mu.state.index {
-		t.usable, t.next = t.next, promise{}
-	}
-	if t.usable.index > r.mu.state.index {
-		invariant.Failf("replica: %s relies on entry %d, but has applied only %d (I15)", r.cfg.RangeID, t.usable.index, r.mu.state.index)
-	}
-	return t
-}
-
-// askToClose asks the leaseholder to close ts for a table, and stores the promise in t. After a failure, a later read asks again.
-func (r *Replica) askToClose(ctx context.Context, s kv.Sender, table uint32, t *closedTable, ts hlc.Timestamp) {
-	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
-	defer cancel()
-	span, ok := tableSpan(r.desc.Load(), table)
-	b := kv.Batch{Header: kv.Header{ReadTS: ts}, Ops: []kv.Op{{Kind: kv.OpClose, Key: span.Start, EndKey: span.End}}}
-	// After a split or merge, another range may answer. Its index means nothing here.
-	ok = ok && s.Send(ctx, &b) == nil && b.RangeID == r.cfg.RangeID
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	t.asking = false
-	if ok {
-		t.next = promiseOf(&b.Ops[0])
-	}
-}
-
-// noteTables remembers the tables of a batch that the leaseholder serves although a follower could. See closeBeforeTransfer.
-func (r *Replica) noteTables(b *kv.Batch) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i := range b.Ops {
-		if table, _, ok := keys.DecodeTable(b.Ops[i].Key); ok {
-			r.closedTableLocked(table)
-		}
-	}
-}
-
-// closeBeforeTransfer closes a timestamp for each table in mu.closed. A leaseholder serves follower reads without promises, but it
-// needs them once a transfer begins. Without this step, these reads would wait for the next leaseholder.
-func (r *Replica) closeBeforeTransfer(ctx context.Context) {
-	r.mu.Lock()
-	known := maps.Clone(r.mu.closed)
-	r.mu.Unlock()
-	d := r.desc.Load()
-	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin), Wait: kv.WaitError}}
-	var tables []*closedTable
-	for _, table := range slices.Sorted(maps.Keys(known)) {
-		if span, ok := tableSpan(d, table); ok {
-			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpClose, Key: span.Start, EndKey: span.End})
-			tables = append(tables, known[table])
-		}
-	}
-	// A failure must not prevent the transfer. It only sends some reads to the next leaseholder.
-	if len(b.Ops) == 0 || !r.IsLeaseholder() || r.Send(ctx, &b) != nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i, t := range tables {
-		t.next = promiseOf(&b.Ops[i])
-	}
-}
-
-// tableSpan returns the part of a table that is in the range. ok is false if there is none.
-func tableSpan(d *kv.RangeDescriptor, table uint32) (span keys.Span, ok bool) {
-	prefix := keys.TablePrefix(nil, table)
 	span = keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
 	if bytes.Compare(span.Start, d.Start) < 0 {
 		span.Start = d.Start
@@ -224,4 +132,414 @@ func tableSpan(d *kv.RangeDescriptor, table uint32) (span keys.Span, ok bool) {
 		span.End = d.End
 	}
 	return span, bytes.Compare(span.Start, span.End) < 0
+}
+
+// tableLocked returns the state of a table at the applied index.
+func (f *follower) tableLocked(unit uint32, applied raftgroup.Index) *followedTable {
+	t := f.tables[unit]
+	if t == nil {
+		if f.tables == nil || len(f.tables) >= tablesMax {
+			f.tables = make(map[uint32]*followedTable)
+		}
+		t = new(followedTable)
+		f.tables[unit] = t
+	}
+	if t.next.index != 0 && t.next.index <= applied {
+		t.usable, t.next = t.next, promise{}
+	}
+	return t
+}
+
+// readsThePast reports whether a batch has kv.Header.AnyReplica, and needs no lease once its timestamp is closed.
+func readsThePast(b *kv.Batch) bool {
+	return b.AnyReplica && b.Txn != nil && b.Txn.UncertaintyLimit <= b.Txn.ReadTS && kv.PlainReads(b.Ops)
+}
+
+// ReadAsFollower executes a batch with kv.Header.LocalReplica or AnyReplica, if the replica has a promise for it. It never waits. If served is
+// false, the leaseholder must execute the batch, and the replica may ask for a promise in the background.
+func (r *Replica) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool, err error) {
+	if b.Txn == nil || !kv.PlainReads(b.Ops) {
+		return false, nil
+	}
+	for i := range b.Ops {
+		if b.Ops[i].Check() != nil {
+			return false, nil
+		}
+	}
+	observed := b.Observed
+	if served, err = r.tryRead(ctx, b, true); err == errReordered {
+		served, err = r.tryRead(ctx, b, false)
+	}
+	if !served {
+		b.Observed = observed
+	} else if f := r.cfg.Hooks.FollowerRead; f != nil && err == nil {
+		f()
+	}
+	return served, err
+}
+
+// errReordered says that a read of the row cache has overlapped with a command that did more than add new versions.
+var errReordered = errors.New("replica: the read needs a snapshot of the engine")
+
+// tryRead is one attempt of ReadAsFollower. It has no latches, so the replica may apply commands meanwhile. A command that only adds versions
+// does no harm, because they are above the read. But the row cache changes key by key, so a read could miss both an intent and the
+// version that replaces it. If cached is set and such a command overlaps, the error is errReordered.
+func (r *Replica) tryRead(ctx context.Context, b *kv.Batch, cached bool) (served bool, err error) {
+	shape, reordered := r.shape.Load(), r.reordered.Load()
+	if r.checkBounds(b) != nil {
+		return false, nil
+	}
+	req := newRequest(r, b)
+	defer req.recycle()
+	applied, ok := r.admitRead(req, cached)
+	if req.snapshot != nil {
+		defer req.snapshot.Close()
+	}
+	if !ok {
+		return false, nil
+	} else if cached && reordered > uint64(applied) {
+		return false, errReordered
+	}
+	err = r.evaluate(ctx, req)
+	// The leaseholder must answer if the read has met an intent, or if data may have been removed before the read saw it.
+	_, met := errors.AsType[*kv.IntentError](err)
+	switch {
+	case cached && r.reordered.Load() != reordered:
+		r.p.Finish(req, errReordered)
+		return false, errReordered
+	case met || shape%2 != 0 || r.shape.Load() != shape || r.refuse.Load() != nil || req.ReadTS <= r.GCThreshold():
+		r.p.Finish(req, errNotServed)
+		return false, nil
+	}
+	r.p.Finish(req, err)
+	return true, err
+}
+
+var errNotServed = errors.New("replica: the follower cannot serve the read")
+
+// reshape makes reads without the lease fail until done is called. The caller is about to remove or replace data of the replica.
+func (r *Replica) reshape() (done func()) {
+	r.shape.Add(1)
+	return func() { r.shape.Add(1) }
+}
+
+// admitRead reports whether the replica has applied all writes that a request can see. If so, it prepares the request, and notes its reads
+// for later recalls. Without cached, it gives the request a snapshot of the engine.
+func (r *Replica) admitRead(req *Request, cached bool) (applied raftgroup.Index, ok bool) {
+	f, b, clock := &r.follower, req.Batch, r.cfg.Clock
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r.mu.Lock()
+	applied, req.NoIntents = r.mu.state.index, r.mu.state.stats.Intents == 0
+	r.mu.Unlock()
+	limit := max(b.Txn.ReadTS, b.Txn.UncertaintyLimit)
+	clock.Update(b.Txn.ReadTS)
+	now, blocked := clock.Peek(), f.blockedLocked(b.Ops, limit, applied)
+	ok, leased := !blocked, false
+	for i, last := 0, uint32(0); i < len(b.Ops); i++ {
+		o := &b.Ops[i]
+		unit, known := leaseUnit(o.Key)
+		if !known {
+			return 0, false
+		}
+		t := f.tableLocked(unit, applied)
+		until := t.usable.until(o.Span())
+		covered := limit <= until || until != 0 && invariant.Mutated(invariant.IgnoreClosed)
+		ok, leased = ok && covered, leased || t.usable.leased
+		if unit == last || !cached {
+			continue
+		}
+		if last = unit; covered && !blocked {
+			t.served++
+		}
+		if b.AnyReplica {
+			r.maybeAskToCloseLocked(unit, t, until, b.Txn.ReadTS, now)
+		} else {
+			r.maybeAskForLeaseLocked(unit, t, now, blocked)
+		}
+	}
+	if !ok {
+		return 0, false
+	}
+	req.ReadTS, req.Cached, req.Spills = b.Txn.ReadTS, cached, r.Spills()
+	if !cached {
+		req.snapshot = r.cfg.Engine.NewSnapshot()
+	}
+	// The messages that have brought the applied writes have moved the clock. So no commit that has ended is above it, and the uncertainty
+	// ends here. An earlier observation of this clock proves nothing, because a follower learns of a commit late.
+	b.Observed = clock.Peek()
+	if leased {
+		f.noteReadsLocked(b.Ops, max(req.ReadTS, min(limit, b.Observed)))
+	}
+	return applied, true
+}
+
+// blockedLocked reports whether a read up to ts could miss a recalled write.
+func (f *follower) blockedLocked(ops []kv.Op, ts hlc.Timestamp, applied raftgroup.Index) bool {
+	for i := range f.blocks {
+		k := &f.blocks[i]
+		if k.index != 0 && k.index <= applied || ts < k.from {
+			continue
+		}
+		for j := range ops {
+			o := &ops[j]
+			if k.span.Overlaps(o.Span()) && (o.Mode != kv.ScanKeys || slices.ContainsFunc(o.KeysInSpan(), k.span.Contains)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (f *follower) noteReadsLocked(ops []kv.Op, ts hlc.Timestamp) {
+	if len(ops) > recallSpansMax {
+		all := coveringSpan(ops)
+		f.reads.AddSpan(all.Start, all.End, ts, kv.TxnID{})
+		return
+	}
+	for i := range ops {
+		switch o := &ops[i]; {
+		case o.EndKey == nil:
+			f.reads.AddPoint(o.Key, ts, kv.TxnID{})
+		case o.Mode == kv.ScanKeys && len(o.KeyList) <= recallSpansMax:
+			for _, key := range o.KeysInSpan() {
+				f.reads.AddPoint(key, ts, kv.TxnID{})
+			}
+		default:
+			f.reads.AddSpan(o.Key, o.EndKey, ts, kv.TxnID{})
+		}
+	}
+}
+
+// HasReadLease reports whether the replica will probably serve reads of the present for the table of key. Like a read, the call counts as demand
+// for a lease.
+func (r *Replica) HasReadLease(key keys.Key) bool {
+	unit, ok := leaseUnit(key)
+	if !ok || !r.ContainsKey(key) {
+		return false
+	}
+	f, now := &r.follower, r.cfg.Clock.Peek()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	applied, _ := r.AppliedIndex()
+	t := f.tableLocked(unit, applied)
+	r.maybeAskForLeaseLocked(unit, t, now, false)
+	return t.usable.ts > now
+}
+
+// maybeAskForLeaseLocked counts a client's wish to read a table. It asks for a lease in the background, if reads have recently gained more
+// from one than writes have lost. blocked says that a recall has stopped the read.
+func (r *Replica) maybeAskForLeaseLocked(unit uint32, t *followedTable, now hlc.Timestamp, blocked bool) {
+	left := max(t.usable.ts, t.next.ts).Sub(now)
+	if left < 0 && now.Sub(t.counted) > readLeaseTime {
+		t.counted, t.wanted, t.served, t.recalls = now, 0, 0, 0
+	}
+	if t.wanted++; r.cfg.EagerReadLeases {
+		t.wanted, t.recalls = demandMin, 0
+	}
+	switch {
+	case t.asking || now < t.pausedUntil:
+		return
+	case left > readLeaseTime/2:
+		if !blocked || now.Sub(t.asked) < unblockAfter || t.served < readsPerRecall*t.recalls {
+			return
+		}
+	case t.wanted < demandMin:
+		return
+	case t.served < readsPerRecall*t.recalls:
+		t.pause = min(max(2*t.pause, pauseMin), pauseMax)
+		t.pausedUntil = now.Add(left + t.pause)
+		return
+	default:
+		if t.served > 0 {
+			t.pause /= 2
+		}
+		t.counted, t.wanted, t.served, t.recalls = now, 0, 0, 0
+	}
+	o := kv.Op{Kind: kv.OpReadLease}
+	if t.usable.leased {
+		o.RefreshFrom = r.follower.epoch
+	}
+	t.asked = now
+	r.askLocked(unit, t, kv.Header{GatewayNode: r.cfg.Node}, o)
+}
+
+// maybeAskToCloseLocked asks for a later closed timestamp in the background, if the one for a read at ts is missing or will soon be too old.
+//
+// The new timestamp is halfway to the present. A later one would serve further reads for longer, and an earlier one would move the commits of
+// fewer writers.
+func (r *Replica) maybeAskToCloseLocked(unit uint32, t *followedTable, closed, ts, now hlc.Timestamp) {
+	target := min(ts.Add(now.Sub(ts)/2), now.Add(-closeLagMin))
+	if target >= ts && closed < ts.Add(target.Sub(ts)/2) && !t.asking && t.next.index == 0 && target >= t.closing.Add(closeStep) {
+		t.closing = target
+		r.askLocked(unit, t, kv.Header{ReadTS: target}, kv.Op{Kind: kv.OpClose})
+	}
+}
+
+// askLocked sends an OpClose or an OpReadLease for a table in the background, and stores the promise in t. After a failure, a later read asks again.
+func (r *Replica) askLocked(unit uint32, t *followedTable, h kv.Header, o kv.Op) {
+	span, ok := unitSpan(r.desc.Load(), unit)
+	if !ok || r.cfg.Hooks.Background == nil {
+		return
+	}
+	o.Key, o.EndKey, t.asking = span.Start, span.End, true
+	r.cfg.Hooks.Background(func(ctx context.Context, s kv.Sender) {
+		ctx, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		b := kv.Batch{Header: h, Ops: []kv.Op{o}}
+		// After a split or merge, another range may answer. Its index means nothing here.
+		answered := s.Send(ctx, &b) == nil && b.RangeID == r.cfg.RangeID
+		f, o := &r.follower, &b.Ops[0]
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		switch t.asking = false; {
+		case o.Kind == kv.OpClose && answered:
+			t.next = closedBy(o)
+		case o.Kind == kv.OpReadLease && !(answered && o.Found && r.acceptLeaseLocked(t, unit, o)):
+			t.pausedUntil = r.cfg.Clock.Peek().Add(pauseMin)
+		}
+	})
+}
+
+// acceptLeaseLocked stores the lease in the result of an OpReadLease, unless it is void.
+func (r *Replica) acceptLeaseLocked(t *followedTable, unit uint32, o *kv.Op) bool {
+	f := &r.follower
+	s, err := decodeRecallState(o.Value)
+	if err != nil || r.followLocked(s) != nil || s.issued < f.revoked {
+		return false
+	}
+	// A lease that still waits for its index keeps it. Otherwise a follower that lags could wait for a new index forever.
+	applied, _ := r.AppliedIndex()
+	if f.tableLocked(unit, applied); !t.next.leased {
+		t.next = promise{span: o.Span(), ts: o.TS, index: s.index, leased: true}
+	}
+	return true
+}
+
+var (
+	errOldGrantor     = errors.New("replica: the recall is from an earlier leaseholder")
+	errUnknownHistory = errors.New("replica: the node does not know the time, so it cannot bound its earlier reads")
+)
+
+// followLocked takes note of a grantor's state.
+func (r *Replica) followLocked(s recallState) error {
+	f := &r.follower
+	switch {
+	case s.epoch < f.epoch:
+		return errOldGrantor
+	case s.epoch == f.epoch:
+	case !r.cfg.Clock.Synchronized():
+		return errUnknownHistory
+	default: // an earlier process or replica may have had leases of this grantor, so all keys count as read
+		f.dropLeasesLocked()
+		f.epoch, f.revoked, f.reads, f.blocks = s.epoch, 0, tscache.New(r.cfg.Clock.Now()), nil
+	}
+	applied, _ := r.AppliedIndex()
+	for i := range f.blocks {
+		if k := &f.blocks[i]; k.index == 0 && k.number <= s.done {
+			k.index = s.index
+		}
+	}
+	f.blocks = slices.DeleteFunc(f.blocks, func(k block) bool { return k.index != 0 && k.index <= applied })
+	return nil
+}
+
+func (f *follower) dropLeasesLocked() {
+	for _, t := range f.tables {
+		for _, p := range [...]*promise{&t.usable, &t.next} {
+			if p.leased {
+				*p = promise{}
+			}
+		}
+	}
+}
+
+// answerRecall executes the OpRecalls of a batch.
+func (r *Replica) answerRecall(b *kv.Batch) error {
+	f, first := &r.follower, &b.Ops[0]
+	s, err := decodeRecallState(first.Value)
+	if err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := r.followLocked(s); err != nil {
+		return err
+	}
+	if first.Commit {
+		if s.issued > f.revoked {
+			f.revoked = s.issued
+			f.dropLeasesLocked()
+		}
+		first.TS = r.cfg.Clock.Now()
+		return nil
+	}
+	for i, last := 0, uint32(0); i < len(b.Ops); i++ {
+		o := &b.Ops[i]
+		if o.EndKey == nil {
+			o.TS, _ = f.reads.GetPoint(o.Key)
+		} else {
+			o.TS, _ = f.reads.GetSpan(o.Key, o.EndKey)
+		}
+		f.blocks = append(f.blocks, block{span: keys.Span{Start: keys.Clone(o.Key), End: bytes.Clone(o.EndKey)}, number: s.issued, from: first.RefreshFrom})
+		if unit, _ := leaseUnit(o.Key); unit != last && f.tables[unit] != nil {
+			f.tables[unit].recalls++
+			last = unit
+		}
+	}
+	if len(f.blocks) > blocksMax {
+		newest := slices.MaxFunc(f.blocks, func(a, b block) int { return cmp.Compare(a.number, b.number) })
+		f.blocks = []block{{span: everything, number: newest.number}}
+	}
+	return nil
+}
+
+// RecallFromNobody executes a batch of kv.OpRecall on a store that no longer has a replica of the range. All reads of that replica are in the past.
+func RecallFromNobody(clock *hlc.Clock, b *kv.Batch) error {
+	if !clock.Synchronized() {
+		return errUnknownHistory
+	}
+	for i := range b.Ops {
+		b.Ops[i].TS = clock.Now()
+	}
+	return nil
+}
+
+// noteTables remembers the tables of a batch that the leaseholder serves although a follower could. See closeBeforeTransfer.
+func (r *Replica) noteTables(b *kv.Batch) {
+	f := &r.follower
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i := range b.Ops {
+		if table, _, ok := keys.DecodeTable(b.Ops[i].Key); ok {
+			f.tableLocked(table, 0).stale = true
+		}
+	}
+}
+
+// closeBeforeTransfer closes a timestamp for each table that noteTables has seen. A leaseholder serves follower reads without promises, but it
+// needs them once a transfer begins. Without this step, these reads would wait for the next leaseholder.
+func (r *Replica) closeBeforeTransfer(ctx context.Context) {
+	f := &r.follower
+	f.mu.Lock()
+	known := maps.Clone(f.tables)
+	f.mu.Unlock()
+	d := r.desc.Load()
+	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin), Wait: kv.WaitError}}
+	var tables []*followedTable
+	for _, table := range slices.Sorted(maps.Keys(known)) {
+		if span, ok := unitSpan(d, table); ok && known[table].stale {
+			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpClose, Key: span.Start, EndKey: span.End})
+			tables = append(tables, known[table])
+		}
+	}
+	// A failure must not prevent the transfer. It only sends some reads to the next leaseholder.
+	if len(b.Ops) == 0 || !r.IsLeaseholder() || r.Send(ctx, &b) != nil {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for i, t := range tables {
+		t.next = closedBy(&b.Ops[i])
+	}
 }

@@ -31,6 +31,8 @@ type pending struct {
 	bulk atomic.Pointer[storage.BulkWrite]
 	// early is set if the command is an early commit, which owns its latches.
 	early *earlyCommit
+	// recall is that of the request.
+	recall recall
 	// locks is command.locks.
 	locks []byte
 	// part is the request if it is a part of a joint commit.
@@ -183,6 +185,9 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 		return nil
 	}
 	a.state.stats.Add(c.stats)
+	if c.kind != cmdWrite || len(c.trigger) == 0 || c.stats.Intents != 0 || len(c.spills) > 0 { // it is no plain one-phase commit
+		r.reordered.Store(uint64(e.Index))
+	}
 	if c.kind == cmdWrite {
 		if f := r.cfg.Hooks.VersionsRemoved; c.stats.Versions < 0 && f != nil {
 			f(r, -c.stats.Bytes())
@@ -532,6 +537,7 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 	if old != 0 && (!l.Held || old != l.Term) {
 		r.leaseTerm.Store(0)
 		r.writeList.Store(nil)
+		r.grantor.Store(nil)
 		r.p.LeaseEnded(r.notLeaseholder(l))
 	}
 	if l.Held && old != l.Term {
@@ -553,7 +559,9 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 		if invariant.Mutated(invariant.ForgetReads) {
 			floor = 0
 		}
-		r.tsc.Store(tscache.New(floor))
+		cache := tscache.New(floor)
+		r.tsc.Store(cache)
+		r.grantor.Store(r.newGrantor(start, cache))
 		r.p.LeaseStarted(start, before, handover)
 		r.leaseTerm.Store(uint64(l.Term))
 	}

@@ -19,16 +19,18 @@ var errInconsistentWrite = errors.New("replica: only plain reads may be inconsis
 // of the same keys must wait until the writes take effect. Its latches therefore stay until it is applied, or until the term ends
 // in which it can still be applied.
 type lostCommand struct {
-	id    uint64
-	term  raftgroup.Term
-	guard *latch.Guard
-	early *earlyCommit
+	id     uint64
+	term   raftgroup.Term
+	guard  *latch.Guard
+	early  *earlyCommit
+	recall recall
 }
 
 // release lets requests for the keys of the command proceed.
 func (l lostCommand) release(r *Replica) {
 	r.release(l.guard)
 	l.early.end()
+	l.recall.end()
 }
 
 // propose proposes the request's writes and waits until this replica has applied them. A proposed command cannot be cancelled. So
@@ -38,7 +40,7 @@ func (l lostCommand) release(r *Replica) {
 // effect at most once, and the caller may send the request again if nothing was done (I10).
 func (r *Replica) propose(ctx context.Context, req *Request) error {
 	p := r.cfg.Pools.newPending()
-	p.batch = req.Writes()
+	p.batch, p.recall = req.Writes(), req.recall
 	if req.joint != nil {
 		p.part = req
 	}
@@ -89,7 +91,7 @@ func (ps *Pools) freePending(p *pending) {
 	if cap(p.buf) > 256<<10 {
 		p.buf = nil
 	}
-	p.proposal.Data, p.proposal.Appended, p.early = nil, nil, nil
+	p.proposal.Data, p.proposal.Appended, p.early, p.recall = nil, nil, nil, recall{}
 	p.batch, p.desc, p.right, p.part, p.rejected = nil, nil, nil, nil, false
 	ps.pendings.Put(p)
 }
@@ -139,7 +141,7 @@ func (r *Replica) run(ctx context.Context, p *pending, c *command, term raftgrou
 		if p.part != nil {
 			p.part.leaveInDoubt() // addLost may release the latches
 		}
-		r.addLost(lostCommand{p.id, term, guard, p.early})
+		r.addLost(lostCommand{p.id, term, guard, p.early, p.recall})
 		return &kv.AmbiguousError{Cause: e.Cause}
 	}
 	switch {

@@ -35,6 +35,9 @@ type Replica struct {
 	// reaches. Earlier commits may be missing: their writes are in the state or in a Raft snapshot, but not their ids.
 	outcomes outcome.Memory
 	doubts   Doubts
+	// grantor is nil unless this replica has the lease.
+	grantor  atomic.Pointer[grantor]
+	follower follower
 
 	// gcThreshold and intents are copies of state.gcThreshold and state.stats.Intents, which can be read without the mutex.
 	gcThreshold atomic.Uint64
@@ -42,6 +45,8 @@ type Replica struct {
 	spills      atomic.Pointer[mvcc.Spills]
 	// writtenBefore is the highest argument of WrittenBefore.
 	writtenBefore hlc.Maximum
+	// heldStart is the start of the last lease for which hlc.Hold has certainly passed.
+	heldStart hlc.Maximum
 	// refuse, if set, is the error for all requests. The replica is destroyed or frozen, or it does not know the outcome of a
 	// command that may have moved keys to another range.
 	refuse atomic.Pointer[refusal]
@@ -51,6 +56,8 @@ type Replica struct {
 
 	// shape is odd while a split or a Raft snapshot changes which data the replica has. See reshape.
 	shape atomic.Uint64
+	// reordered is the index of the last command that does more than add new versions. It is set before the command changes the engine.
+	reordered atomic.Uint64
 
 	// leaseTerm is the term of the lease with which the timestamp cache starts. Requests under another lease wait for
 	// LeaseChanged, which sets leaseTerm.
@@ -89,8 +96,6 @@ type Replica struct {
 		// Their proposers are about to call addLost.
 		orphans    [64]uint64
 		nextOrphan int
-		// closed has the closed timestamps by table id. It is nil until the replica receives a read that a follower may serve.
-		closed map[uint32]*closedTable
 	}
 
 	// applyBuf is the scratch memory of the goroutine that applies entries.

@@ -33,6 +33,8 @@ type Request struct {
 	Lease raftgroup.Lease
 	// Cache is the timestamp cache of that lease. It is nil for a read without the lease, which has no latches and never waits.
 	Cache *tscache.Cache
+	// Cached says that a read without the lease may use the row cache.
+	Cached bool
 	// Now is the time of the clock when the request arrived. It is zero for plain transactional reads, which do not need it.
 	Now hlc.Timestamp
 	// ReadTS is the timestamp of the batch's reads.
@@ -70,6 +72,8 @@ type Request struct {
 	// passed has the undecided versions for which the request has not waited. early is set by ReleaseEarly.
 	passed []*Undecided
 	early  *earlyCommit
+	// recall is set while the request holds latches, if followers have read leases for its writes.
+	recall recall
 	// proposed is the size of the proposed writes in bytes.
 	proposed int
 	// keep says that a command in the log still refers to the request's memory.

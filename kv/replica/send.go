@@ -2,7 +2,9 @@ package replica
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -17,6 +19,9 @@ import (
 // After a *kv.RangeMismatchError, *kv.NotLeaseholderError, *kv.RangeNotFoundError or *kv.UnavailableError, nothing was done.
 // Other errors are *kv.AmbiguousError, errors of the participant, and the error of the context.
 func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
+	if len(b.Ops) == 0 {
+		return nil
+	}
 	write := false
 	for i := range b.Ops {
 		o := &b.Ops[i]
@@ -28,17 +33,22 @@ func (r *Replica) Send(ctx context.Context, b *kv.Batch) error {
 	if b.Now != 0 {
 		r.cfg.Clock.Update(b.Now)
 	}
-	if len(b.Ops) == 1 && b.Ops[0].Kind == kv.OpWatch {
+	switch first := b.Ops[0].Kind; {
+	case first == kv.OpRecall:
+		return r.answerRecall(b)
+	case first == kv.OpReadLease && len(b.Ops) == 1:
+		return r.grantReadLease(ctx, b)
+	case first == kv.OpWatch && len(b.Ops) == 1:
 		return r.awaitCommit(ctx, b)
-	}
-	if followerMayServe(b) {
-		if !r.Lease().Held {
-			return r.readAsFollower(ctx, b)
-		}
-		if r.transferring.Load() {
-			if closed, _ := r.isClosed(b); closed {
-				return r.readAsFollower(ctx, b)
+	case readsThePast(b):
+		l := r.Lease()
+		if !l.Held || r.transferring.Load() {
+			if served, err := r.ReadAsFollower(ctx, b); served {
+				return err
 			}
+		}
+		if !l.Held {
+			return cmp.Or(r.checkBounds(b), r.notLeaseholder(l))
 		}
 		r.noteTables(b)
 	}
@@ -71,7 +81,7 @@ func (r *Replica) finish(req *Request, err error) {
 	if req.Now != 0 {
 		b.Now = req.Now
 	}
-	if f := r.cfg.Hooks.Served; f != nil && err == nil && !followerMayServe(b) {
+	if f := r.cfg.Hooks.Served; f != nil && err == nil && !readsThePast(b) {
 		f(b, req.Filtered+rowsReturned(b), req.proposed)
 	}
 }
@@ -145,10 +155,16 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			r.unlatch(req)
 			return err
 		}
+		if start := req.Lease.Start; r.heldStart.Load() < start { // the last leaseholder may have been holding a write
+			r.hold(start)
+			r.heldStart.Raise(start)
+		}
 		req.Cache, req.Spills = r.tsc.Load(), r.Spills()
 		req.NoIntents = r.intents.Load() == 0 || invariant.Mutated(invariant.IgnoreIntents)
 		req.sequenced = true
-		ok, err = r.p.Sequence(req)
+		if ok, err = r.p.Sequence(req); ok && err == nil {
+			err = r.recallWrites(ctx, req)
+		}
 		if ok && err == nil {
 			err = r.evaluate(ctx, req)
 			switch err {
@@ -225,11 +241,29 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 		}
 		return nil
 	}
-	err := req.Batch.Step("replicate", func() error { return r.propose(ctx, req) })
-	if c := r.counting.Load(); c != nil && err == nil {
+	var ts hlc.Timestamp
+	if t := req.Batch.Txn; t != nil {
+		ts = t.WriteTS
+	} else {
+		ts = r.cfg.Clock.Peek() // the evaluation has moved the clock to its writes
+	}
+	if err := req.Batch.Step("replicate", func() error { return r.propose(ctx, req) }); err != nil {
+		return err
+	}
+	if c := r.counting.Load(); c != nil {
 		c.written(req)
 	}
-	return err
+	if slices.ContainsFunc(req.Batch.Ops, func(o kv.Op) bool { return o.Kind == kv.OpEndTxn || needsRecall(&o) }) {
+		r.hold(ts)
+	}
+	return nil
+}
+
+// hold waits until hlc.Hold has passed since a write at ts. The caller keeps its latches meanwhile, so nobody learns of the write.
+func (r *Replica) hold(ts hlc.Timestamp) {
+	if !r.cfg.Clock.Alone() && !invariant.Mutated(invariant.SkipHold) {
+		r.cfg.Clock.Pass(ts.Add(hlc.Hold))
+	}
 }
 
 func (req *Request) hasWrites() bool {
@@ -262,7 +296,8 @@ func (r *Replica) latch(ctx context.Context, latches []latch.Latch, req *Request
 
 func (r *Replica) unlatch(req *Request) {
 	req.early.end()
-	req.early = nil
+	req.recall.end()
+	req.early, req.recall = nil, recall{}
 	if req.guard != nil {
 		r.latches.Release(req.guard)
 		req.guard = nil

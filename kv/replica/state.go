@@ -20,14 +20,16 @@ import (
 //	members    Raft configuration at the applied index:
 //	           version 1, then kind u8, replica u32, store u32 for each member
 //	spill ID   mvcc.Spill of the transaction with this ID (spills.go)
+//	leases     u64: no read lease lasts beyond this timestamp (readlease.go); may be missing
 //	tombstone  version 1, then u32: the lowest replica id that is still permitted (I5);
 //	           the only item of a removed replica
 const (
-	suffixState     = "state"
-	suffixDesc      = "desc"
-	suffixMembers   = "members"
-	suffixSpill     = "spill"
-	suffixTombstone = "tombstone"
+	suffixState      = "state"
+	suffixDesc       = "desc"
+	suffixMembers    = "members"
+	suffixSpill      = "spill"
+	suffixReadLeases = "leases"
+	suffixTombstone  = "tombstone"
 )
 
 // state is the part of the replica's state that every applied batch changes. Its stored form is little-endian:

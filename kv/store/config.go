@@ -181,6 +181,13 @@ type Cluster struct {
 	Learn func(*kv.RangeDescriptor)
 	// Peers sends requests to other nodes. It is nil in a cluster of one node.
 	Peers Peers
+	// Transport sends a batch to the store of one node. If it is nil, the store grants no read leases.
+	Transport Transport
+}
+
+// Transport is the part of dist.Transport that a store uses.
+type Transport interface {
+	Send(ctx context.Context, node keys.NodeID, b *kv.Batch) error
 }
 
 // Peers sends administrative requests to other nodes. kv/rpc implements it.
@@ -192,6 +199,7 @@ type Peers interface {
 type Metrics struct {
 	Reads             atomic.Uint64 `help:"Read batches that replicas of this store have executed."`
 	FollowerReads     atomic.Uint64 `help:"Read batches that replicas of this store have executed without the lease."`
+	Recalls           atomic.Uint64 `help:"Messages with which this store has told the holders of read leases about writes."`
 	Writes            atomic.Uint64 `help:"Write batches that replicas of this store have executed."`
 	WriteBytes        atomic.Uint64 `help:"Size of the writes that replicas of this store have proposed, in bytes."`
 	LeaseCPUMicros    atomic.Uint64 `help:"Estimated CPU time of the batches that this store has executed as a leaseholder, in seconds."`

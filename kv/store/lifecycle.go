@@ -53,6 +53,8 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		},
 		SpillsChanged: func(r *replica.Replica) { s.queues.tidy.add(r.RangeID()) },
 		FollowerRead:  func() { s.metrics.FollowerReads.Add(1) },
+		MayGrant:      s.mayGrant,
+		Recall:        s.recall,
 		Wait:          s.countWait,
 		Background: func(f func(context.Context, kv.Sender)) {
 			// Other nodes can send reads just before Start.

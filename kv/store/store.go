@@ -357,7 +357,9 @@ func (s *Store) Send(ctx context.Context, b *kv.Batch) error {
 		return kv.SendParts(ctx, s, b)
 	}
 	h := s.table.get(b.RangeID)
-	if h == nil {
+	if h == nil && len(b.Ops) > 0 && b.Ops[0].Kind == kv.OpRecall {
+		return replica.RecallFromNobody(s.cfg.Clock, b)
+	} else if h == nil {
 		return &kv.RangeNotFoundError{RangeID: b.RangeID, Store: s.id.Store}
 	}
 	err := h.r.Send(ctx, b)

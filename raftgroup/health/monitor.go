@@ -3,6 +3,7 @@ package health
 import (
 	"cmp"
 	"maps"
+	"math/bits"
 	"slices"
 	"sync"
 	"time"
@@ -195,7 +196,8 @@ func (m *Monitor) endPeriodLocked(self *peer) {
 		if p.unanswered++; p == self || p.present.answers > 0 || len(delays) < 2 {
 			p.unanswered = 0
 		}
-		p.previous, p.present = p.present, measures{}
+		copy(p.fastest[1:], p.fastest[:])
+		p.fastest[0], p.previous, p.present = p.present.fastest, p.present, measures{}
 		if m.now-p.reported >= amnesty {
 			p.history, p.attacks, p.suspected = 0, 0, false
 		}
@@ -252,6 +254,18 @@ func (m *Monitor) Verdict(id keys.StoreID) Verdict {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.verdictLocked(id)
+}
+
+// AnswersWithin reports whether a store is well, has been slow at most once in the last seconds, and has answered a heartbeat within d in this time.
+func (m *Monitor) AnswersWithin(id keys.StoreID, d time.Duration) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.peers[id]
+	if p == nil || p.state != Well || bits.OnesCount8(p.history) > 1 {
+		return false
+	}
+	within := func(roundTrip time.Duration) bool { return roundTrip != 0 && roundTrip <= d }
+	return within(p.present.fastest) || slices.ContainsFunc(p.fastest[:], within)
 }
 
 // Sick reports whether a store is in the state Sick.

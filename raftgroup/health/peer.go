@@ -30,6 +30,8 @@ type peer struct {
 	// shortest is the shortest round trip so far. It stands for the store's distance.
 	shortest          time.Duration
 	present, previous measures
+	// fastest has measures.fastest of the last periods.
+	fastest [8]time.Duration
 
 	// history has a bit for each of the last periods with an answer, which is set if the store was slow. Silence alone is no
 	// evidence: it is the matter of package storeliveness. unanswered is the number of periods since the last answer.
@@ -52,6 +54,7 @@ type peer struct {
 type measures struct {
 	answers    int
 	roundTrips time.Duration // their sum
+	fastest    time.Duration // their minimum, or zero
 	// These are the maxima of the reports.
 	diskDelay, pause, backlog time.Duration
 }
@@ -68,6 +71,7 @@ func (p *peer) votes(now time.Duration) bool { return !p.Diskless && p.heard(now
 func (p *peer) noteAnswer(roundTrip time.Duration) {
 	roundTrip = max(roundTrip, 1)
 	p.shortest = min(cmp.Or(p.shortest, roundTrip), roundTrip)
+	p.present.fastest = min(cmp.Or(p.present.fastest, roundTrip), roundTrip)
 	p.present.answers++
 	p.present.roundTrips += roundTrip
 }

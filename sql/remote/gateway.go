@@ -101,7 +101,7 @@ func (g *Gateway) tasksOf(st *Statement, snapshot *catalog.Snapshot) []task {
 		return nil
 	}
 	f := footprintOf(st.Chosen)
-	if !f.movable {
+	if !f.movable || !always && g.readsLocally(p, f) {
 		return nil
 	}
 	placer := placer{Network: g.node.cfg.Network, self: s.Node.ID, catalog: snapshot, always: always, seed: s.Vars.Planner.Seed}
@@ -110,6 +110,22 @@ func (g *Gateway) tasksOf(st *Statement, snapshot *catalog.Snapshot) []task {
 		return nil
 	}
 	return tasks
+}
+
+// readsLocally reports whether a statement only reads, and the replicas of this node can serve all its tables. It asks for each table, because the
+// question counts as demand for a read lease.
+func (g *Gateway) readsLocally(p *plan.Physical, f *footprint) bool {
+	t := g.State.Txn.KV
+	if t == nil || session.MayWrite(p) || p.Traits.Any(expr.ReadsChangingRows) {
+		return false
+	}
+	local := true
+	for i, a := range f.accesses {
+		if i == 0 || local || a.table != f.accesses[i-1].table {
+			local = t.ReadsLocally(a.span.Start, a.span.End) && local
+		}
+	}
+	return local
 }
 
 // needsOneRequest reports whether the gateway is as fast as an agent, because the statement reads one key and does not commit.

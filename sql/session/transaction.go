@@ -189,6 +189,7 @@ func (s *State) openTxn() {
 		ForClient:     true,
 		KeepsPremises: true,
 		NoJointCommit: !s.FastPaths(),
+		LocalReplica:  s.FastPaths(),
 		AsOf:          s.Txn.AsOf,
 		AsOfMoves:     s.Txn.AsOf == 0, // only a standby sets a timestamp later; AS OF SYSTEM TIME is fixed
 		AnyReplica:    s.Txn.AnyReplica,

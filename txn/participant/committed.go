@@ -156,7 +156,7 @@ func (p *Participant) committedAt(i *mvcc.Intent, now hlc.Timestamp) *kv.TxnMeta
 // cursor returns a cursor that reads committed intents as versions. It must precede the call of Replica.Uncertain, whose result
 // then covers the commits that the cursor knows.
 func (p *Participant) cursor(req *replica.Request, r storage.Reader) (c *mvcc.Cursor) {
-	if e, ok := r.(*storage.Engine); ok && req.Cache != nil && !req.Passes() { // latches keep commits away
+	if e, ok := r.(*storage.Engine); ok && (req.Cached || req.Cache != nil && !req.Passes()) { // latches keep commits away
 		c = mvcc.NewCachedCursor(e, req.Spills)
 	} else {
 		c = mvcc.NewCursor(r, req.Spills)

@@ -76,7 +76,7 @@ func TestIsolation(t *testing.T) {
 						nodes := []func(string) *pgconn.Config{shared.postgres}
 						if target.nodes > 0 {
 							t.Parallel()
-							nodes = startNodes(t, target.nodes)
+							nodes = startNodes(t, target.nodes, false)
 						}
 						suite.run(t, target, name, part, newIsolationServer(t, program, name, isolationDatabase, nodes...))
 					})
@@ -223,9 +223,9 @@ func (s *isolationSuite) print(w io.Writer, specs int) {
 }
 
 // startNodes starts a cluster, and waits until each node has a replica of each range.
-func startNodes(t *testing.T, n int) (nodes []func(database string) *pgconn.Config) {
+func startNodes(t *testing.T, n int, eagerReadLeases bool) (nodes []func(database string) *pgconn.Config) {
 	c := cluster.Start(t, cluster.Options{Nodes: n, Logger: slog.New(shared.panics), Config: func(_ int, cfg *server.Config) {
-		cfg.CacheBytes, cfg.SQLMemoryBytes = 64<<20, 1<<30
+		cfg.CacheBytes, cfg.SQLMemoryBytes, cfg.EagerReadLeases = 64<<20, 1<<30, eagerReadLeases
 	}})
 	require.Eventually(t, func() bool {
 		ranges, err := testcluster.Ranges(t.Context(), c, 1)

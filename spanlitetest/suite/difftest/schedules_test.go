@@ -53,7 +53,7 @@ func TestSchedulesOnCluster(t *testing.T) {
 		nodes = append(nodes, urlConfig(url))
 	}
 	if nodes == nil {
-		nodes = startNodes(t, 3)
+		nodes = startNodes(t, 3, true)
 	}
 	c := newScheduleChecker(t, nodes...)
 	soak.Rounds(t, 3, func(t *testing.T, seed uint64) { searchSchedules(t, c, seed) })

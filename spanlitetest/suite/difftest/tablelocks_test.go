@@ -255,7 +255,7 @@ func TestTableLocks(t *testing.T) { soak.Rounds(t, 1, testTableLocks) }
 func testTableLocks(t *testing.T, seed uint64) {
 	needOracle(t)
 	postgres := newLockSessions(t, shared.postgres)
-	one, three := newLockSessions(t, shared.spanlite), newLockSessions(t, startNodes(t, 3)...)
+	one, three := newLockSessions(t, shared.spanlite), newLockSessions(t, startNodes(t, 3, true)...)
 	for i, ddl := range lockedDDLs {
 		servers := []*lockSessions{one}
 		if uint64(i+1)%12 == seed%12 {

@@ -47,6 +47,16 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.SkipSnapshotWait:   distant(history.RepeatableRead, Drift, MoveLease),
 	invariant.HideSnapshots:      distant(history.RepeatableRead, Drift),
 
+	invariant.SkipHold: {Level: history.RepeatableRead, Faults: []Fault{Split}, Relay: true},
+
+	invariant.SkipRecall:          leasing(history.Serializable, Split),
+	invariant.ForgetFollowerReads: leasing(history.Serializable, SlowLink),
+	invariant.IgnoreSilentHolders: leasing(history.ReadCommitted, Isolate, OneWay),
+	invariant.EndRecallsEarly:     leasing(history.ReadCommitted, SlowLink),
+	invariant.GrantBesideWrites:   leasing(history.ReadCommitted, SlowLink, MoveLease),
+	invariant.KeepReadLeases:      leasing(history.ReadCommitted, SlowLink, Split, Merge),
+	invariant.ForgetReadLeases:    leasing(history.ReadCommitted, Crash),
+
 	invariant.PassUnpushed:         spilling(history.RepeatableRead, SlowLink),
 	invariant.UseProvisionalTime:   spilling(history.RepeatableRead, SlowLink),
 	invariant.MissSpilledChanges:   spilling(history.Serializable, SlowLink),
@@ -55,6 +65,10 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.DropEarlierLocks:     spilling(history.ReadCommitted, SlowLink),
 	invariant.SplitWithoutSpills:   spilling(history.ReadCommitted, Split),
 	invariant.TidyVoidVersions:     spilling(history.Serializable, SlowLink),
+}
+
+func leasing(level history.Level, faults ...Fault) Config {
+	return Config{Level: level, Faults: faults, ReadLeases: true}
 }
 
 func spilling(level history.Level, faults ...Fault) Config {

@@ -45,6 +45,8 @@ type Config struct {
 	NoFastPaths bool
 	// Spills makes most sessions spill their writes after a few keys, as large transactions do.
 	Spills bool
+	// ReadLeases gives followers read leases for all tables that clients read. Without it, only a few tables have enough reads.
+	ReadLeases bool
 	// Level is the isolation level of the transactions.
 	Level history.Level
 	// Faults has the kinds of faults to choose from. Default: AllFaults.

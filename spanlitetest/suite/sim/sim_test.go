@@ -38,6 +38,7 @@ const scanClients = 6
 // randomConfig returns the cluster for a seed. The periods have no common divisor, so all combinations occur.
 func randomConfig(seed uint64) Config {
 	cfg := Config{Seed: seed, Level: history.Level(seed % 3), Duration: burst, NoFastPaths: seed%17 >= 14, Spills: seed%19%3 == 1}
+	cfg.ReadLeases = seed%23%3 != 2
 	if seed%4 == 3 {
 		cfg.Nodes = 5
 	}

@@ -129,7 +129,7 @@ func tripsWithAgents(text string, trips int) int {
 }
 
 func countRoundTrips(t *testing.T, agents bool) {
-	const roundTrip = 2 * time.Millisecond
+	const roundTrip = 6 * time.Millisecond // too far for read leases
 	Simulate(t, func(t *testing.T) {
 		// New statistics would make statements plan again at random moments, which costs as much as a new query text.
 		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
@@ -153,7 +153,8 @@ func countRoundTrips(t *testing.T, agents bool) {
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 2)
 		}
-		separate(c, func(int, int) time.Duration { return 0 }) // the intervals of the clocks are as after a long time
+		separate(c, func(int, int) time.Duration { return 0 })
+		time.Sleep(10 * time.Second) // the intervals and the waits of the clocks are as after a long time
 		exec(t, s, fmt.Sprint("SET spanlite.remote_execution = ", agents))
 		toClient := took("SELECT 1")
 		for _, k := range roundTripCases {

@@ -32,6 +32,7 @@ type Snapshots interface {
 	Resume(frozen txn.Snapshot) txn.Depth
 	LeaveCall(outer txn.Depth)
 	Local(start, end []byte) bool
+	ReadsLocally(start, end []byte) bool
 	Fork(at txn.Snapshot, start, end []byte) txn.Fork
 	MayHaveWritten(span keys.Span, seq uint32) bool
 }
