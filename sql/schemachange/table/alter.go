@@ -179,6 +179,10 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 			}
 		}
 	}
+	var references []*ast.TableConstraint
+	if len(a.T.ChildrenOf()) > 0 {
+		references, a.references = a.references, nil
+	}
 	if err := a.finish(); err != nil {
 		return err
 	}
@@ -202,6 +206,9 @@ func ApplyActions(x *change.Txn, stmt *ast.AlterTable, id catalog.ID, from cause
 		if err := alterDescendants(x, stmt, a.old); err != nil {
 			return err
 		}
+	}
+	if err := a.referenceLast(references); err != nil {
+		return err
 	}
 	for _, d := range a.dropped { // only now, because the defaults of partitions and children have used them
 		if err := dropOwnedSequence(x, d); err != nil {
@@ -356,7 +363,26 @@ func (a *Alteration) finish() error {
 			}
 		}
 	}
-	for _, k := range a.references {
+	if err := a.addForeignKeys(a.references); err != nil {
+		return err
+	}
+	for _, oid := range a.verified {
+		if err := a.verifyForeignKey(t.ForeignKeyByOID(oid)); err != nil {
+			return err
+		}
+	}
+	for _, fk := range a.parts {
+		if err := a.addForeignKeyPart(fk); err != nil {
+			return err
+		}
+	}
+	return x.Catalog.Put(x.Ctx, t)
+}
+
+// addForeignKeys adds foreign keys to a table whose rows and indexes are complete. The caller stores the table.
+func (a *Alteration) addForeignKeys(references []*ast.TableConstraint) error {
+	x, t := a.Txn, a.T
+	for _, k := range references {
 		if a.only && t.Partitioned() { // checkAddConstraint does not see the key of a new column
 			return errOnlyForeignKey(t, k)
 		}
@@ -370,17 +396,27 @@ func (a *Alteration) finish() error {
 			}
 		}
 	}
-	for _, oid := range a.verified {
-		if err := a.verifyForeignKey(t.ForeignKeyByOID(oid)); err != nil {
-			return err
-		}
+	return nil
+}
+
+// referenceLast adds the foreign keys of a table with children, after these have followed the other actions. A foreign key may
+// reference a child, or the table with all its partitions. So it must see their final keys, types and rows.
+func (a *Alteration) referenceLast(references []*ast.TableConstraint) (err error) {
+	if len(references) == 0 {
+		return nil
 	}
-	for _, fk := range a.parts {
-		if err := a.addForeignKeyPart(fk); err != nil {
-			return err
-		}
+	x := a.Txn
+	if a.T, err = x.MutableTable(a.T.ID); err != nil {
+		return err
 	}
-	return x.Catalog.Put(x.Ctx, t)
+	before := catalog.Clone(a.T)
+	if err := a.addForeignKeys(references); err != nil {
+		return err
+	}
+	if err := x.Catalog.Put(x.Ctx, a.T); err != nil {
+		return err
+	}
+	return PassDown(x, before)
 }
 
 // verifyLater makes finish verify the rows against a check constraint.

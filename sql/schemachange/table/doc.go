@@ -9,6 +9,7 @@
 //  3. Alteration.finish does this work for all actions together, and stores the descriptor.
 //  4. Each partition or child gets the actions that recurse to it, from step 2 (recursion.go). Then it gets its parts of new
 //     constraints (PassDown, inheritChecks).
+//  5. A table with children gets its new foreign keys only now, because they may reference these children (referenceLast).
 //
 // # Adding an action
 //

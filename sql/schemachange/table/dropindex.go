@@ -85,6 +85,9 @@ func dropReferences(x *change.Txn, t *catalog.Table, index catalog.ID, what, on 
 		}
 		if fk := from.ForeignKeyByOID(in.Constraint); fk != nil && fk.RefIndex == index {
 			doomed = append(doomed, in)
+			if fk.Parent != 0 && referencesIndex(x, t, from.Parent, fk.Parent, index) { // messages name only the whole foreign key
+				continue
+			}
 			details = append(details, "constraint "+fk.Name+" on table "+x.Catalog.QualifiedName(x.Ctx, from.Head())+" depends on "+on)
 			because = append(because, "drop cascades to constraint "+fk.Name+" on table "+x.Catalog.QualifiedName(x.Ctx, from.Head()))
 		}
@@ -100,4 +103,12 @@ func dropReferences(x *change.Txn, t *catalog.Table, index catalog.ID, what, on 
 		}
 	}
 	return nil
+}
+
+// referencesIndex reports whether the foreign key of a table references an index of t.
+func referencesIndex(x *change.Txn, t *catalog.Table, table, key, index catalog.ID) bool {
+	if table != t.ID {
+		t = x.Catalog.Table(table)
+	}
+	return t != nil && slices.ContainsFunc(t.ForeignKeys, func(fk catalog.ForeignKey) bool { return fk.OID == key && fk.RefIndex == index })
 }

@@ -131,3 +131,25 @@ drop index indexed_id cascade;
 insert into indexed values (1);
 select id from indexed;
 select conname from pg_constraint where conrelid = 'indexed1'::regclass;
+
+-- A new foreign key sees what the other actions of its statement have done to the partitions.
+create table late (id int primary key, a int, b int) partition by list (id);
+create table late1 partition of late for values in (1);
+create table late2 partition of late for values in (2);
+insert into late values (1, 2, 5), (2, 1, 6);
+create unique index on late1 (b);
+alter table late drop constraint late_pkey cascade, add foreign key (a) references late1 (id) not enforced;
+alter table late drop constraint late_pkey, add foreign key (a) references late1 (id) not valid;
+alter table late drop constraint late_pkey cascade, add c int references late1 (id);
+alter table late drop b cascade, add foreign key (a) references late1 (b) not valid;
+alter table late alter b type text, add foreign key (a) references late1 (b) not valid;
+alter table late drop constraint late_pkey;
+alter table late add primary key (id), add constraint late_self foreign key (a) references late (id);
+alter table late drop constraint late_pkey cascade, add unique (id), add constraint late_self foreign key (b) references late (id);
+alter table late drop constraint late_pkey cascade, add unique (id), add constraint late_self foreign key (a) references late (id);
+alter table late drop constraint late_self, alter b type bigint using b - 4, add constraint late_b foreign key (b) references late (id);
+alter table late add c int default 3 references late (id);
+alter table late add c int default 2 references late (id);
+update late set b = 7 where id = 1;
+update late set c = 7 where id = 2;
+select conrelid::regclass::text, conname, convalidated from pg_constraint where conname in ('late_self', 'late_b', 'late_c_fkey') order by 1, 2;
