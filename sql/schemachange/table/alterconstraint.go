@@ -1,7 +1,6 @@
 package table
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -82,16 +81,12 @@ func (a *Alteration) addConstraint(k *ast.TableConstraint) error {
 // addPrimaryKey adds a primary key. The rows are clustered by the new key if that is possible.
 func (a *Alteration) addPrimaryKey(k *ast.TableConstraint) error {
 	t := a.T
-	var missing error // PostgreSQL reports an unsuitable NOT NULL constraint of any column first
+	var columns []string
 	for _, name := range k.Columns {
-		if c, err := tabledef.NotNullColumn(t, tabledef.NotNullOn(name.Text)); err != nil {
-			missing = cmp.Or(missing, err)
-		} else if err := a.keyNotNull(c); err != nil {
-			return err
-		}
+		columns = append(columns, name.Text)
 	}
-	if missing != nil {
-		return missing
+	if err := a.keyNotNull(columns); err != nil {
+		return err
 	}
 	if t.PrimaryKey() != nil {
 		return tabledef.MultiplePrimaryKeys(t)

@@ -116,29 +116,57 @@ func (a *Alteration) mergeNotNull(c *catalog.Column, k catalog.NotNullConstraint
 	}
 }
 
-// keyNotNull makes a column of a new primary key NOT NULL. With ONLY, the children must already have the constraint.
-func (a *Alteration) keyNotNull(c *catalog.Column) error {
-	if c.RejectsNull() {
-		return fitsPrimaryKey(a.T, c)
+// keyNotNull makes the columns of a new primary key NOT NULL. Like PostgreSQL, it examines the existing constraints of all columns
+// before it adds any.
+func (a *Alteration) keyNotNull(columns []string) error {
+	for _, name := range columns {
+		if err := a.checkKeyColumn(name); err != nil {
+			return err
+		}
 	}
-	if a.only {
-		for _, id := range slices.Sorted(slices.Values(a.T.ChildrenOf())) {
-			child, err := a.Txn.LockTable(id)
-			if err != nil {
-				return err
-			}
-			own, _, ok := child.ColumnByName(c.Name)
-			if !ok || !own.RejectsNull() {
-				return sqlstate.New(sqlstate.InternalError, "column %q of table %q is not marked NOT NULL", c.Name, child.Name)
-			}
-			if err := fitsPrimaryKey(child, own); err != nil {
+	for _, name := range columns {
+		c, err := tabledef.NotNullColumn(a.T, tabledef.NotNullOn(name))
+		if err != nil {
+			return err
+		}
+		if c.RejectsNull() {
+			continue
+		}
+		if !a.only {
+			if err := mergesBelow(a.Txn, a.T, name); err != nil {
 				return err
 			}
 		}
-	} else if err := mergesBelow(a.Txn, a.T, c.Name); err != nil {
-		return err
+		if err := a.newNotNull(c, catalog.NotNullConstraint{}, true); err != nil {
+			return err
+		}
 	}
-	return a.newNotNull(c, catalog.NotNullConstraint{}, true)
+	return nil
+}
+
+// checkKeyColumn returns an error if a column's NOT NULL constraint is too weak for a primary key. If the column has none and the
+// statement has ONLY, each child must have one.
+func (a *Alteration) checkKeyColumn(name string) error {
+	if c, _, ok := a.T.ColumnByName(name); ok && c.RejectsNull() {
+		return fitsPrimaryKey(a.T, c)
+	}
+	if !a.only {
+		return nil
+	}
+	for _, id := range slices.Sorted(slices.Values(a.T.ChildrenOf())) {
+		child, err := a.Txn.LockTable(id)
+		if err != nil {
+			return err
+		}
+		own, _, ok := child.ColumnByName(name)
+		if !ok || !own.RejectsNull() {
+			return sqlstate.New(sqlstate.InternalError, "column %q of table %q is not marked NOT NULL", name, child.Name)
+		}
+		if err := fitsPrimaryKey(child, own); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // mergesBelow returns an error if a descendant of t declares a NOT NULL constraint that conflicts with a valid one of t. The recursion

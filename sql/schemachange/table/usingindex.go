@@ -54,10 +54,12 @@ func (a *Alteration) useIndex(k *ast.TableConstraint) error {
 		return nil
 	}
 	ix.Constraint = 'p'
+	var columns []string
 	for _, key := range ix.Columns {
-		if err := a.keyNotNull(t.Column(key.Num)); err != nil {
-			return err
-		}
+		columns = append(columns, t.Column(key.Num).Name)
+	}
+	if err := a.keyNotNull(columns); err != nil {
+		return err
 	}
 	if ix.CanCluster() {
 		pk := *ix

@@ -130,3 +130,14 @@ alter domain named add constraint back not null;
 delete from uses;
 alter domain named add constraint back not null;
 insert into uses values (null);
+
+-- A primary key first examines the constraints that its columns have. Then it adds the missing ones, in the order of the columns.
+create table key_order (a int, b int, c int);
+create table key_order1 (not null b no inherit) inherits (key_order);
+alter table key_order add not null c no inherit;
+alter table key_order add primary key (a, missing, b);
+alter table key_order add primary key (a, b, missing);
+alter table key_order add primary key (missing, b, c);
+alter table only key_order add primary key (missing, b);
+alter table only key_order add primary key (b, missing);
+alter table only key_order add primary key (ctid);
