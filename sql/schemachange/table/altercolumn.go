@@ -81,7 +81,7 @@ func (a *Alteration) addColumn(act *ast.AlterAction) error {
 	}
 	evaluates := col.Default != nil || col.Type.HasConstraints() || col.Type.IsDomain() && col.Type.Domain.Default != ""
 	if nc.Generated != nil && !col.Virtual || evaluates {
-		if err := rowsNotStored(x, t); err != nil {
+		if err := rowsNotStored(x, t, false); err != nil { // an index on the whole row is built again
 			return err
 		}
 	}
@@ -289,7 +289,7 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 	if err != nil {
 		return err
 	}
-	if err := rowsNotStored(x, t); err != nil {
+	if err := rowsNotStored(x, t, true); err != nil {
 		return err
 	}
 	using := act.Using

@@ -35,7 +35,7 @@ func (a *Alteration) setExpression(c *catalog.Column, act *ast.AlterAction) erro
 	case c.Virtual && slices.ContainsFunc(slices.Collect(catalog.Referring[*catalog.PublicationMember](a.Txn.Catalog, a.T.ID)), publishes):
 		return a.errVirtual(c, "SET EXPRESSION", " in tables that are part of a publication")
 	case !c.Virtual:
-		if err := rowsNotStored(a.Txn, a.T); err != nil {
+		if err := rowsNotStored(a.Txn, a.T, true); err != nil {
 			return err
 		}
 		a.converted = append(a.converted, c.Num)

@@ -118,7 +118,10 @@ func article(noun string) string {
 
 // StoredRow returns a column or index key that stores values of a row type, also inside arrays and other rows. The result has the
 // form table.column. It is empty if there is none.
-func StoredRow(x *change.Txn, id types.OID) string {
+func StoredRow(x *change.Txn, id types.OID) string { return storedRow(x, id, true) }
+
+// storedRow is like StoredRow. Keys that are the whole row of their table count only if wholeRows is set.
+func storedRow(x *change.Txn, id types.OID, wholeRows bool) string {
 	for _, t := range catalog.TablesHolding(x.Catalog, id) {
 		for i := len(t.Columns) - 1; i >= 0; i-- { // PostgreSQL reports the last one
 			if c := &t.Columns[i]; !c.Dropped && c.Type.Contains(id) {
@@ -127,7 +130,7 @@ func StoredRow(x *change.Txn, id types.OID) string {
 		}
 		for ix := range t.AllIndexes {
 			for _, k := range ix.Columns {
-				if k.Expr == nil || !k.Type.Contains(id) {
+				if k.Expr == nil || !k.Type.Contains(id) || !wholeRows && types.OID(t.TypeOID) == id && isWholeRow(&k) {
 					continue
 				}
 				name := "expr"
@@ -142,12 +145,12 @@ func StoredRow(x *change.Txn, id types.OID) string {
 }
 
 // rowsNotStored returns an error if a column stores rows of the table's type. Changing the table would require rewriting these
-// values.
-func rowsNotStored(x *change.Txn, t *catalog.Table) error {
+// values. See storedRow for wholeRows.
+func rowsNotStored(x *change.Txn, t *catalog.Table, wholeRows bool) error {
 	if t.TypeOID == 0 {
 		return nil
 	}
-	where := StoredRow(x, types.OID(t.TypeOID))
+	where := storedRow(x, types.OID(t.TypeOID), wholeRows)
 	if where == "" {
 		return nil
 	}

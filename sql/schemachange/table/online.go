@@ -256,6 +256,9 @@ func (t countedTxn) Put(ctx context.Context, key, value []byte) error {
 // rewriteRows writes all rows again, in the layout of the new version of the table. The new data are stored under new index IDs.
 func (a *Alteration) rewriteRows() error {
 	x, t := a.Txn, a.T
+	if err := widenRowKeys(x, t); err != nil {
+		return err
+	}
 	r := backfill.Rewrite{Old: a.old, New: t, Conditions: &a.check, Compute: map[catalog.AttNum]expr.Expr{}, Generated: map[catalog.AttNum]expr.Expr{}}
 	for n, e := range a.compute {
 		if c := t.Column(n); c != nil && !c.Dropped {

@@ -120,6 +120,34 @@ func usesReshaped(x *change.Txn, old, t *catalog.Table, e *catalog.Expr) (found 
 
 func hasWholeRow(e *catalog.Expr) bool { return index.NamesColumn(e, 0) }
 
+// isWholeRow reports whether the key of an index is the whole row of its table, and nothing else.
+func isWholeRow(k *catalog.IndexColumn) bool {
+	if k.Expr == nil {
+		return false
+	}
+	tree, _ := ast.Decode(k.Expr.SQL)
+	c, ok := tree.(*ast.RowColumn)
+	return ok && c.Num == 0
+}
+
+// widenRowKeys gives the new columns of t to the keys that are its whole row. Other types follow at the end of the statement, but a
+// rewrite builds the indexes before that.
+func widenRowKeys(x *change.Txn, t *catalog.Table) error {
+	for ix := range t.AllIndexes {
+		before := *ix
+		before.Columns = slices.Clone(ix.Columns)
+		for i := range ix.Columns {
+			if k := &ix.Columns[i]; isWholeRow(k) && !sameFields(k.Type, catalog.RowType(t)) {
+				k.Type = catalog.RowType(t)
+			}
+		}
+		if err := checkKeyFields(x, &before, ix); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // wholeRowExprs returns the expressions of checks and indexes that use the whole row.
 func wholeRowExprs(t *catalog.Table) (list []*catalog.Expr) {
 	for i := range t.Checks {
