@@ -63,7 +63,17 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 	} else {
 		x, err = b.op(operatorUse{b, op}.registry(), op.Name, l, r, pos)
 	}
-	return x, at(b.inSchema(op, x, err, l, r.Type()), pos)
+	left, isRow := l.(*expr.RowExpr)
+	right, areRows := r.(*expr.RowExpr)
+	if err != nil || !isRow || !areRows || op.Schema == "" || op.Schema == catalog.PgCatalogName || len(left.Fields) != len(right.Fields) {
+		return x, at(b.inSchema(op, x, err, l, r.Type()), pos)
+	}
+	for i, field := range left.Fields { // the schema must have the operator for each pair of fields
+		if _, err := b.operator(op, field, right.Fields[i], pos); err != nil {
+			return nil, err
+		}
+	}
+	return x, nil
 }
 
 // userOperatorOfRows binds ROW(...) op ROW(...) if op is user-defined for a pair of fields. Otherwise it returns nil. With several

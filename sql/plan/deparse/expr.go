@@ -429,6 +429,9 @@ func (p *printer) noted(c storedtree.NotedColumn) {
 }
 
 func (p *printer) binary(e *ast.Binary) {
+	if p.rowInequality(e) {
+		return
+	}
 	var l, r *types.T
 	if c, ok := p.notes.Exprs[e].(*expr.Call); ok && len(c.Args) == 2 {
 		l, r = argType(c, 0), argType(c, 1)
@@ -436,6 +439,42 @@ func (p *printer) binary(e *ast.Binary) {
 		l, r = p.operator(e.Op.Name, operandFor(e.Op, p.typeOf(e.L)), operandFor(e.Op, p.typeOf(e.R)))
 	}
 	p.infix(e.Op, operand{e.L, l, true}, operand{e.R, r, true})
+}
+
+// rowInequality prints a comparison such as (a, b) < (1, 2), and reports whether e is one. Each pair of fields has its own operator, and
+// the first of these gives its name.
+func (p *printer) rowInequality(e *ast.Binary) bool {
+	left, _ := e.L.(*ast.Row)
+	right, _ := e.R.(*ast.Row)
+	if left == nil || right == nil || len(left.Elems) < 2 || len(left.Elems) != len(right.Elems) || p.unbound ||
+		!slices.Contains([]string{"<", "<=", ">", ">="}, e.Op.Name) {
+		return false
+	}
+	var sides [2][]operand
+	name := ""
+	for i, a := range left.Elems {
+		b := right.Elems[i]
+		if p.typeOf(a) == nil || p.typeOf(b) == nil { // such as t.*
+			return false
+		}
+		l, r := p.operator(e.Op.Name, operandFor(e.Op, p.typeOf(a)), operandFor(e.Op, p.typeOf(b)))
+		if i == 0 {
+			name = p.operatorName(e.Op, cmp.Or(l, p.typeOf(a)), cmp.Or(r, p.typeOf(b)))
+		}
+		if comparesMixed(e.Op.Name, p.typeOf(a), p.typeOf(b)) {
+			l, r = nil, nil
+		}
+		sides[0], sides[1] = append(sides[0], operand{a, l, true}), append(sides[1], operand{b, r, true})
+	}
+	for i, before := range []string{"(ROW(", ") " + name + " ROW("} {
+		p.w(before)
+		p.list(len(sides[i]), func(j int) {
+			p.expr(sides[i][j], inCall)
+			p.wholeRow(sides[i][j].e)
+		})
+	}
+	p.w("))")
+	return true
 }
 
 func (p *printer) infix(op ast.Operator, l, r operand) {

@@ -52,6 +52,18 @@ select pg_get_viewdef('public.as_text');
 select pg_get_viewdef('public.as_citext');
 select conname, pg_get_constraintdef(oid) from pg_constraint where conrelid = 'public.checked'::regclass order by 1;
 reset search_path;
+
+-- A comparison of rows is printed with the operators and conversions of its fields.
+create table paged (name ext.citext, v varchar, n numeric, d date, constraint as_text check ((name, v) < ('d', 'b')));
+set search_path = public, ext;
+alter table paged add constraint as_citext check ((name, n) >= ('a', 1)), add constraint others check ((d, n, v) > ('2020-01-01', 1, name));
+set search_path = '';
+alter table public.paged add constraint restored check (row(name, n) operator(ext.>=) row('a'::ext.citext, 1));
+alter table public.paged add constraint restored check (row(name, name) operator(ext.>=) row('a'::ext.citext, 'a'::ext.citext));
+select conname, pg_get_constraintdef(oid), pg_get_constraintdef(oid, true) from pg_constraint where conrelid = 'public.paged'::regclass order by 1;
+insert into public.paged values ('C', 'x', 1, '2021-01-01');
+reset search_path;
+
 delete from users where id = 1;
 select count(*) from posts;
 select id from users where name = 'cy';
