@@ -40,6 +40,10 @@ func TestPlans(t *testing.T) {
 		if c.states.chance(30) {
 			c.widen(c.states)
 		}
+		documents := c.states.chance(50)
+		if documents {
+			c.documents(c.states)
+		}
 		c.createSchema(name, seed%3 == 0)
 		statements, done := planStatements, 0
 		if soak.Long() {
@@ -48,6 +52,10 @@ func TestPlans(t *testing.T) {
 		for ; done < statements && c.reports < planReportsMax; done++ {
 			c.restricted = c.chance(35)
 			c.check(c.statement())
+			if documents && c.states.chance(8) {
+				c.restricted = false
+				c.check(documentQuery(c.states))
+			}
 		}
 		if t.Failed() {
 			t.Logf("the schema:\n%s;", strings.Join(c.setUp, ";\n"))

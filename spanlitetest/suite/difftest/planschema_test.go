@@ -176,6 +176,31 @@ func (s *planSchema) widen(g *generator) {
 	s.do("update t3 set %s where id = %d", commas(values), 1+g.r.IntN(20))
 }
 
+// documents creates a table for documentQuery. A row has three values that are stored apart from it. In the first rows, these are all
+// small, all of medium size, or all larger than a page of a scan. The last row mixes the sizes.
+func (s *planSchema) documents(g *generator) {
+	sizes := []string{"5000", "700000", "5000000"}
+	s.do("create table documents (id int primary key, v0 text, v1 text, v2 text)")
+	const insert = "insert into documents values (%d, repeat('a', %s), repeat('b', %s), repeat('c', %s))"
+	for i, size := range sizes {
+		s.do(insert, i, size, size, size)
+	}
+	s.do(insert, len(sizes), g.pick(sizes...), g.pick(sizes...), g.pick(sizes...))
+}
+
+// documentQuery reads large values. Reads by key, locking reads, joins and scans divide their memory among them in different ways.
+func documentQuery(g *generator) planStatement {
+	columns := []string{"id"}
+	for i := range 3 {
+		if g.chance(80) {
+			columns = append(columns, fmt.Sprintf(g.pick("length(v%d)", "md5(v%d)", "right(v%d, 3)"), i))
+		}
+	}
+	rows := g.pick("where id = «%[1]d»", "where id = «%[1]d» for update", "where id in («%d», «%d»)", "where id >= «%[1]d»",
+		"join (values («%d»), («%d»)) v (id) using (id)")
+	return planStatement{sql: "select " + commas(columns) + " from documents " + fmt.Sprintf(rows, g.r.IntN(4), g.r.IntN(4))}
+}
+
 // partitioned creates a table whose partitions differ in size, in the order of their columns, and in their indexes.
 func (s *planSchema) partitioned(name string, rows int) {
 	ranges := []string{"for values from (minvalue) to (4)", "for values from (4) to (15)", "for values from (15) to (maxvalue)"}
