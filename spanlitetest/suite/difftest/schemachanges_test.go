@@ -141,8 +141,16 @@ func (r *schemaRound) step(sql string) error {
 	if err == nil && dropsColumn.MatchString(sql) {
 		r.ask(recountParents)
 	}
+	if err == nil && severalActions.MatchString(sql) && strings.Contains(sql, " virtual") {
+		require.NoError(r.t, r.step(noteWithoutVirtual))
+	}
 	return err
 }
+
+// noteWithoutVirtual keeps virtual columns out of the log. If a statement adds such a column and also rewrites the table, PostgreSQL
+// stores its values by mistake. Triggers then see these instead of NULL, and see random memory once the column has a wider type.
+const noteWithoutVirtual = `create or replace function note() returns trigger language plpgsql as $$ begin insert into log values (concat(tg_name,
+	tg_table_name, tg_op, to_jsonb(new) - array(select attname::text from pg_attribute where attrelid = tg_relid and attgenerated = 'v'))); return null; end $$`
 
 var dropsColumn = regexp.MustCompile(`^alter table .* drop ([a-z]|id|n\d+)\b`)
 
@@ -193,12 +201,27 @@ func postgresFails(sql string, err error) bool {
 	return postgresFaults.MatchString(text)
 }
 
+var detaches = regexp.MustCompile(`detach partition (\w+)$`)
+
+// keysToDetached returns the partitions' copies of the foreign keys that reference the very table which a statement detaches. DETACH
+// cannot violate them. But PostgreSQL takes them for copies of a foreign key to the parent, and refuses if a row is referenced.
+func (r *schemaRound) keysToDetached(sql string) []string {
+	m := detaches.FindStringSubmatch(sql)
+	if m == nil {
+		return nil
+	}
+	return r.ask("select k.conname from pg_constraint k join pg_constraint p on (p.oid, p.confrelid) = (k.conparentid, k.confrelid) " +
+		"where k.confrelid = '" + m[1] + "'::regclass")
+}
+
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
+	unaffected := r.keysToDetached(sql)
 	want := r.postgres.run(ctx, sql, simple)
-	if postgresFails(sql, want.err) {
+	e, refused := errors.AsType[*pgconn.PgError](want.err)
+	if postgresFails(sql, want.err) || refused && e.Code == "23503" && slices.Contains(unaffected, e.ConstraintName) {
 		return want.err
 	}
 	got := r.spanlite.run(ctx, sql, simple)
