@@ -280,6 +280,9 @@ type Index struct {
 	// ColumnNames has the names of the declared keys and of Include as of the index's definition. It is nil until one of these columns
 	// is renamed. pg_attribute shows these names, and the names of copies of the index consist of them.
 	ColumnNames []string `d:"80"`
+	// AwaitsAttach marks an index of a partitioned table that was invalid when a partition left the table. As in PostgreSQL, only
+	// ALTER INDEX ... ATTACH PARTITION makes it valid, even if the other partitions have their parts.
+	AwaitsAttach bool `d:"81"`
 }
 
 // Excludes reports whether the index enforces an exclusion constraint, or a key that works like one.
@@ -638,7 +641,7 @@ func (t *Table) AllIndexes(yield func(*Index) bool) {
 // IndexValid reports whether an index of t is complete: it has been built and, if t is partitioned, each partition has a valid part
 // of it. table returns a table by its ID.
 func IndexValid(table func(ID) *Table, t *Table, x *Index) bool {
-	if !x.State.Readable() {
+	if !x.State.Readable() || x.AwaitsAttach {
 		return false
 	}
 	if !t.Partitioned() {

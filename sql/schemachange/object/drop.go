@@ -179,9 +179,7 @@ func unlinkTable(d *change.Dropper, obj catalog.Descriptor) error {
 	switch obj := obj.(type) {
 	case *catalog.Table:
 		if obj.Parent != 0 && !d.Seen[change.PartKey{ID: obj.Parent}] {
-			if err := d.Txn.UpdateTable(obj.Parent, func(parent *catalog.Table) {
-				parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
-			}); err != nil {
+			if err := d.Txn.UpdateTable(obj.Parent, func(parent *catalog.Table) { table.RemovePartition(d.Txn, parent, id) }); err != nil {
 				return err
 			}
 		}

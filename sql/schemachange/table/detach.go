@@ -181,7 +181,7 @@ func detach(x *change.Txn, parentID, id catalog.ID, pending bool) error {
 	if err := unreferenced(x, parent, t); err != nil {
 		return err
 	}
-	parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
+	RemovePartition(x, parent, id)
 	if err := x.Catalog.Put(x.Ctx, parent); err != nil {
 		return err
 	}
@@ -202,6 +202,15 @@ func detach(x *change.Txn, parentID, id catalog.ID, pending bool) error {
 		}
 	}
 	return passIdentities(x, id)
+}
+
+// RemovePartition removes a partition from the list of its parent, whose invalid indexes stay invalid. The catalog must still have the
+// partition. The caller writes parent.
+func RemovePartition(x *change.Txn, parent *catalog.Table, id catalog.ID) {
+	for ix := range parent.AllIndexes {
+		ix.AwaitsAttach = !ix.Hidden && !catalog.IndexValid(x.Catalog.Table, parent, ix)
+	}
+	parent.Partitioning.Partitions = slices.DeleteFunc(parent.Partitioning.Partitions, func(p catalog.Partition) bool { return p.Table == id })
 }
 
 // ForgetParent makes the indexes and constraints of a former partition its own. The caller handles the parts of triggers.

@@ -576,7 +576,7 @@ func attachIndex(x *change.Txn, parent *catalog.Table, px *catalog.Index, act *a
 		return change.WithoutPosition(catalog.UndefinedRelation(name))
 	}
 	if ix.Parent == px.OID {
-		return nil
+		return noteAttached(x, parent.ID, px.OID)
 	}
 	refuse := func(code sqlstate.Code, why string, args ...any) error {
 		return sqlstate.New(code, "cannot attach index %q as a partition of index %q", ix.Name, px.Name).WithDetail(why, args...)
@@ -609,5 +609,22 @@ func attachIndex(x *change.Txn, parent *catalog.Table, px *catalog.Index, act *a
 		}
 	}
 	own.Parent = px.OID
-	return x.Catalog.Put(x.Ctx, t)
+	if err := x.Catalog.Put(x.Ctx, t); err != nil {
+		return err
+	}
+	return noteAttached(x, parent.ID, px.OID)
+}
+
+// noteAttached lets an index of a partitioned table, and the indexes of which it is a part, be valid once they have all their parts.
+func noteAttached(x *change.Txn, table, index catalog.ID) error {
+	for t := x.Catalog.Table(table); t != nil && index != 0; t = x.Catalog.Table(t.Parent) {
+		ix := t.IndexByOID(index)
+		if ix.AwaitsAttach {
+			if err := x.UpdateTable(t.ID, func(t *catalog.Table) { t.IndexByOID(index).AwaitsAttach = false }); err != nil {
+				return err
+			}
+		}
+		index = ix.Parent
+	}
+	return nil
 }

@@ -387,7 +387,7 @@ func IsPart(parent *catalog.Table, px *catalog.Index, t *catalog.Table, ix *cata
 func IndexPart(x *change.Txn, parent *catalog.Table, px *catalog.Index, t *catalog.Table) (*catalog.Index, error) {
 	ix := *px
 	ix.Parent, ix.Comment, ix.ConstraintComment, ix.Clustered, ix.ReplicaIdentity = px.OID, "", "", false, false
-	ix.Include = t.NumsOf(parent, px.Include)
+	ix.Include, ix.AwaitsAttach = t.NumsOf(parent, px.Include), false
 	ix.Columns = slices.Clone(px.Columns)
 	ix.Predicate = Moved(px.Predicate, parent, t)
 	for i := range ix.Columns {
