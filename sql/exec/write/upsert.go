@@ -216,6 +216,7 @@ func (to upsertTarget) arbitersFirst(ks []uniqueKey) iter.Seq[*uniqueKey] {
 func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 	c, row, ks := to.clause, u.row, u.newKeys
 	u.checkedAt = o.r.ForeignWrites()
+	deferrable := to.deferrableArbiter()
 	var taken []*uniqueKey // existing keys of other constraints than that of ON CONFLICT
 	for k := range to.arbitersFirst(ks) {
 		value, ok, err := o.get(k.key, to.keyLock(k.index))
@@ -225,11 +226,15 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 		case !ok:
 		case !to.isArbiter(k.index):
 			taken = append(taken, k)
+		case deferrable != nil && deferrable.OID < k.index.OID: // PostgreSQL examines the arbiters by age, and fails before this one
 		case c.DoUpdate:
 			return o.conflict(to, k, longbytes.Clone(value), row)
 		default:
 			return o.skip(to, k, value)
 		}
+	}
+	if deferrable != nil {
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
 	}
 	// These keys are not locked, so read them again. Their row may have been the conflicting one, and another transaction may
 	// have deleted it between the two reads above.
@@ -247,12 +252,6 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 			return to.w.duplicate(k.index, row)
 		}
 	}
-	for i := range to.w.t.Indexes {
-		if x := &to.w.t.Indexes[i]; x.Deferrable && to.isArbiter(x) {
-			return sqlstate.New(sqlstate.ObjectNotInPrereqState,
-				"ON CONFLICT does not support deferrable unique constraints/exclusion constraints as arbiters")
-		}
-	}
 	if c.DoUpdate {
 		o.touch(to, row)
 	} else if excluded, err := to.excluded(row); err != nil {
@@ -261,6 +260,16 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 		return errSkipped
 	}
 	return o.p.write(u)
+}
+
+// deferrableArbiter returns the oldest arbiter that is deferrable, or nil.
+func (to upsertTarget) deferrableArbiter() (oldest *catalog.Index) {
+	for i := range to.w.t.Indexes {
+		if x := &to.w.t.Indexes[i]; x.Deferrable && to.isArbiter(x) && (oldest == nil || x.OID < oldest.OID) {
+			oldest = x
+		}
+	}
+	return oldest
 }
 
 // skip decides DO NOTHING for the existing key hit, which has the given value. It returns errSkipped if the key still exists

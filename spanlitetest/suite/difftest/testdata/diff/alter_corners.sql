@@ -143,3 +143,15 @@ select a from seen group by a window w as ({key});
 -- @each clause = order | partition
 select a from seen window w as ({clause} by j);
 select rank() over ({clause} by j) from seen;
+
+-- ON CONFLICT examines its arbiters by age. A conflict hides a deferrable arbiter only if its index is older.
+create table aged (a int unique, b int, c int, d int);
+alter table aged add unique (b) deferrable;
+alter table aged add unique (c), add primary key (d);
+insert into aged values (1, 1, 1, 1);
+insert into aged values (1, 2, 2, 2) on conflict do nothing;
+insert into aged values (1, 1, 1, 1) on conflict do nothing;
+insert into aged values (2, 2, 1, 2) on conflict do nothing;
+insert into aged values (2, 2, 2, 1) on conflict do nothing;
+insert into aged values (1, 2, 2, 2) on conflict on constraint aged_b_key do nothing;
+insert into aged values (2, 2, 1, 2) on conflict (c) do nothing;
