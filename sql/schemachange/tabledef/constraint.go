@@ -383,7 +383,7 @@ func ReferenceOrders(x *change.Txn, t *catalog.Table, ix *catalog.Index, columns
 // period must be the last column. With deferrable, it returns the index of a deferrable constraint instead.
 func KeyFor(x *change.Txn, t *catalog.Table, fk *catalog.ForeignKey, deferrable bool) *catalog.Index {
 	nums := fk.RefColumns
-	for ix := range t.AllIndexes {
+	for _, ix := range indexesByAge(t) {
 		if ix.Period != fk.Period || fk.Period && ix.Columns[len(ix.Columns)-1].Num != nums[len(nums)-1] {
 			continue
 		}

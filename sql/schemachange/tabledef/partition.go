@@ -361,12 +361,17 @@ func Moved(e *catalog.Expr, from, to *catalog.Table) *catalog.Expr {
 // SamePart returns an index of t that can become the part of the parent's index px, or nil if there is none. suits is a further
 // condition, or nil.
 func SamePart(parent *catalog.Table, px *catalog.Index, t *catalog.Table, suits func(*catalog.Index) bool) *catalog.Index {
-	for ix := range t.AllIndexes {
+	for _, ix := range indexesByAge(t) {
 		if ix.Parent == 0 && !ix.State.Changing() && IsPart(parent, px, t, ix) && (px.Constraint == 0 || ix.Constraint != 0) && (suits == nil || suits(ix)) {
 			return ix
 		}
 	}
 	return nil
+}
+
+// indexesByAge returns the indexes of t, the oldest first. If several indexes fit a purpose, PostgreSQL takes the oldest.
+func indexesByAge(t *catalog.Table) []*catalog.Index {
+	return slices.SortedFunc(t.AllIndexes, func(a, b *catalog.Index) int { return cmp.Compare(a.OID, b.OID) })
 }
 
 // IsPart reports whether an index of a partition has the same definition as a new part of px would have.

@@ -187,3 +187,18 @@ table waits_valid;
 alter index waits3_id attach partition waits32_id_idx;
 table waits_valid;
 insert into waits values (1) on conflict (id) do nothing;
+
+-- Of several indexes that fit, the oldest becomes a part, or serves a foreign key.
+create table choice (id int) partition by list (id);
+create table choice1 partition of choice default;
+create unique index choice1_older on choice1 (id);
+alter table choice1 add primary key (id);
+create table chooser (id int references choice1 (id));
+create unique index choice_id on choice (id);
+select inhrelid::regclass from pg_inherits where inhparent = 'choice_id'::regclass;
+select conindid::regclass from pg_constraint where conrelid = 'chooser'::regclass;
+insert into choice values (1);
+insert into chooser values (1);
+insert into chooser values (2);
+delete from choice;
+alter table choice1 drop constraint choice1_pkey;
