@@ -182,7 +182,7 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 				}
 			}
 		}
-		parts = !slices.ContainsFunc(st.Actions, func(a *ast.AlterAction) bool { return a.Kind == ast.AttachPartition || a.Kind == ast.DetachPartition })
+		parts = slices.ContainsFunc(st.Actions, func(a *ast.AlterAction) bool { return mayChangeChildren(a, st.Only) })
 	case *ast.CreateTable:
 		if st.PartOf != nil {
 			verb, names, parts = "CREATE TABLE .. PARTITION OF", append(names, st.PartOf.Parent), false
@@ -225,6 +225,18 @@ func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
 		}
 	}
 	return nil
+}
+
+// mayChangeChildren reports whether an action needs the children of its table to be idle too. only says that the statement has ONLY.
+func mayChangeChildren(act *ast.AlterAction, only bool) bool {
+	switch act.Kind {
+	case ast.AttachPartition, ast.DetachPartition, ast.Inherit, ast.NoInherit, ast.RowSecurity, ast.ReplicaIdentity, ast.ClusterOn,
+		ast.SetWithoutCluster, ast.RuleSwitch, ast.AlterColumnSetOptions, ast.AlterColumnResetOptions, ast.AlterColumnCompression:
+		return false
+	case ast.AlterColumnSetDefault, ast.AlterColumnDropDefault, ast.AlterColumnStatistics, ast.AlterColumnStorage:
+		return !only
+	}
+	return true
 }
 
 // referencedBy returns the table that a foreign key references, or nil if there is no such key.

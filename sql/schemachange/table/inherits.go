@@ -214,11 +214,8 @@ func LeaveParent(x *change.Txn, id, parent catalog.ID) error {
 
 // changesParents returns an error if ALTER TABLE ... INHERIT and NO INHERIT are not possible.
 func (a *Alteration) changesParents() error {
-	switch {
-	case a.T.Parent != 0:
+	if a.T.Parent != 0 {
 		return sqlstate.New(sqlstate.WrongObjectType, "cannot change inheritance of a partition")
-	case a.T.Partitioned():
-		return sqlstate.New(sqlstate.WrongObjectType, "cannot change inheritance of partitioned table")
 	}
 	return nil
 }
@@ -228,6 +225,9 @@ func (a *Alteration) addParent(act *ast.AlterAction) error {
 	x, t := a.Txn, a.T
 	if err := a.changesParents(); err != nil {
 		return err
+	}
+	if t.Partitioned() {
+		return sqlstate.New(sqlstate.WrongObjectType, "cannot change inheritance of partitioned table")
 	}
 	p, err := inheritanceParent(x, act.Ref, t.Temporary())
 	if err != nil {

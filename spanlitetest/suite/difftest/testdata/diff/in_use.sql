@@ -277,3 +277,14 @@ begin;
 insert into fk values (99);
 drop table fk;
 commit;
+
+-- The pending events of a partition do not prevent the actions that leave it unchanged.
+create table idle_keys (id int primary key);
+create table idle_parent (id int references idle_keys initially deferred) partition by list (id);
+create table busy_part partition of idle_parent default;
+begin;
+insert into idle_parent values (1);
+alter table idle_parent enable row level security, replica identity full;
+alter table only idle_parent alter id set default 1, alter id set statistics 5;
+alter table idle_parent no inherit idle_keys;
+rollback;
