@@ -37,7 +37,7 @@ func (s *Session) RequireGateway() error { return s.state.RequireGateway() }
 
 func (s *Session) remoteParts() remote.Session {
 	return remote.Session{
-		State: s.state, Planner: s.planner, Executor: s.executor,
+		State: s.state, Planner: s.planner, Executor: s.executor, Do: s.do,
 		Notify: func(channel, payload string) error { return s.host.Notify(channel, payload) }, TakeNotifications: s.notifications.Take,
 		CloseCursors: func() bool {
 			open := len(s.portals.named) > 0
@@ -49,14 +49,21 @@ func (s *Session) remoteParts() remote.Session {
 
 // remoteStatement describes a statement for other nodes. ps may be nil.
 func (s *Session) remoteStatement(text string, ps *preparedStatement, c *query.Plan, params []types.Datum) remote.Statement {
-	st := remote.Statement{Text: text, Generic: c, Chosen: c, Params: params}
+	st := remote.Statement{Text: text, Generic: c, Chosen: c, Params: params, HasCursors: s.portals.hasCursors()}
 	if ps != nil {
 		st.Declared, st.Generic = ps.declared, cmp.Or(ps.compiled, c)
 	}
-	for _, p := range s.portals.named {
-		st.HasCursors = st.HasCursors || !p.executing
-	}
 	return st
+}
+
+// hasCursors implements remote.Statement.HasCursors.
+func (ps *portals) hasCursors() bool {
+	for _, p := range ps.named {
+		if !p.executing {
+			return true
+		}
+	}
+	return false
 }
 
 // explainedStatement returns the statement of an EXPLAIN, or nil if it must run on this node.
@@ -76,19 +83,27 @@ func (s *Session) explainedStatement(p *portal, ps *preparedStatement, c *query.
 }
 
 // runRemotely lets other nodes work for a portal. If they have run the whole statement, it sends the result, and done is true. Otherwise
-// rest is as in query.OpenOptions.
+// rest is as in query.OpenOptions. The portal has a plan, or its statement is DO.
 func (s *Session) runRemotely(p *portal, rowsMax int64, x execution) (rest *plan.Physical, done bool, err error) {
 	if !s.remote.Enabled() || rowsMax != 0 && p.columns != nil || s.recorder.Explains() {
 		return nil, false, nil
 	}
-	st := s.remoteStatement(p.stmt.Text, p.ps, p.compiled, p.params)
+	var st remote.Statement
+	if p.compiled != nil {
+		st = s.remoteStatement(p.stmt.Text, p.ps, p.compiled, p.params)
+	} else {
+		s.state.EnsureTxn()
+		st = s.remoteStatement(p.stmt.Text, nil, remote.DoPlan(s.state.Database, p.stmt.Text), nil)
+	}
 	st.Ends = x.endsTransaction(&s.state.Txn) && s.state.IsFirst() && s.srv.cfg.BeforeCommit.idle() && s.state.Args.BeforeCommit == nil &&
 		!s.notifications.Pending()
 	out, err := s.remote.Run(&st)
 	if !out.Done || err != nil {
 		return out.Rest, false, err
 	}
-	p.done, p.tag = true, query.PlanTag(p.compiled.Plan, out.Count, out.Count)
+	if p.done, p.tag = true, query.PlanTag(st.Chosen.Plan, out.Count, out.Count); st.Chosen.Call {
+		p.tag = session.Tag{Name: p.stmt.AST.Tag()}
+	}
 	if out.Committed {
 		s.portals.closeCursors()
 		s.block.committed(true, false)

@@ -262,11 +262,14 @@ func (s *Session) mayStillRead() bool {
 
 // startUtility makes one attempt to run a statement without a plan, and sends its result.
 func (s *Session) startUtility(p *portal, rowsMax int64, x execution) (err error) {
-	if _, isDo := p.stmt.AST.(*ast.Do); isDo {
-		defer s.allowTransactionEnd()()
-	}
 	if !is(p.stmt.AST, noSnapshot) {
 		s.state.Txn.Queried = true
+	}
+	if _, isDo := p.stmt.AST.(*ast.Do); isDo {
+		if _, done, err := s.runRemotely(p, rowsMax, x); done || err != nil {
+			return err
+		}
+		defer s.allowTransactionEnd()()
 	}
 	if rowsMax > 0 && p.columns != nil {
 		if p.tag, err = s.holdRows(p); err != nil {

@@ -51,6 +51,9 @@ func (s *Session) isAlone(st ast.Statement) bool {
 
 // finishStatement sends the command tag of a statement. It also commits if the implicit transaction ends with the statement.
 func (s *Session) finishStatement(tag session.Tag, x execution) error {
+	if s.remote.Watches() {
+		s.remote.Finished(s.portals.hasCursors())
+	}
 	return s.conclude(x, func() error { return s.state.Client.Complete(tag) })
 }
 

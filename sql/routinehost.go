@@ -187,6 +187,9 @@ func (h routineTransaction) MayEnd(commit bool) error {
 }
 
 func (h routineTransaction) End(commit, chain bool) error {
+	if err := h.state.RequireGateway(); err != nil {
+		return err
+	}
 	for _, p := range h.portals.named {
 		if p.cursor != nil && p.cursor.looped && !p.cursor.kept {
 			if err := p.cursor.keep(); err != nil {

@@ -78,6 +78,15 @@ func checkDelegate(t *Txn) error {
 	return nil
 }
 
+// DelegateBase is the sequence number of a transaction before a statement.
+type DelegateBase uint32
+
+// ExceededBy reports whether the work of t since b is beyond the limits of a delegate.
+func (b DelegateBase) ExceededBy(t *Txn) bool {
+	since := uint32(b)
+	return !t.stored.empty() || t.meta.Seq > since && t.meta.Seq-since >= delegateSeqs || len(t.locks.keys) > delegateSeqs || t.buf.size > delegateBytesMax
+}
+
 // MayDelegate reports whether Export can describe t.
 func MayDelegate(t *Txn) bool {
 	r := &t.reads
@@ -140,6 +149,20 @@ func (d *Delegation) Finish(t *Txn) {
 		}
 	}
 	t.status = statusAborted
+}
+
+// ReadsOutliveError reports whether the gateway may roll back to a savepoint after an error of the delegate, and then still depends on its reads.
+func (d *Delegation) ReadsOutliveError() bool {
+	return d.undoable && d.meta.Isolation == kv.Serializable
+}
+
+// Undo is like Finish for a delegate whose statement has failed. It keeps only the reads. After an error, the caller must call Abandon.
+func (d *Delegation) Undo(ctx context.Context, t *Txn) error {
+	err := t.RollbackTo(ctx, Savepoint{seq: t.opts.delegate.base})
+	if err == nil {
+		d.Finish(t)
+	}
+	return err
 }
 
 // Abandon ends the delegate t without effect.

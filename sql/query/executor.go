@@ -41,6 +41,8 @@ type Executor struct {
 	env       exec.Env
 	point     pointPath
 	sequences sequences
+	// Watch, if not nil, is called for each query with tables that a function runs.
+	Watch func(*Plan)
 }
 
 // RetriesMax is the maximum number of times that the server repeats a statement.

@@ -3,10 +3,12 @@ package query
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/sequence"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -49,6 +51,23 @@ func (ex *Executor) Draws() (draws []Draw) {
 	}
 	return draws
 }
+
+// LastDraws is like Draws for all statements of a session. It returns nil if lastval is not defined.
+func (ex *Executor) LastDraws() (draws []Draw) {
+	q := &ex.sequences
+	if q.last == 0 {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(q.values)) {
+		if id != q.last {
+			draws = append(draws, Draw{id, q.values[id]})
+		}
+	}
+	return append(draws, Draw{q.last, q.values[q.last]})
+}
+
+// Writes returns the state that the writes of the session share.
+func (ex *Executor) Writes() *write.Session { return &ex.env.Session }
 
 // NoteDraws makes draws the results of currval and lastval.
 func (ex *Executor) NoteDraws(draws []Draw) {

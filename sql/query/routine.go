@@ -124,8 +124,11 @@ func (h RoutinePlanner) CheckWritable(p *plan.Physical, st ast.Statement) error 
 
 // ExecContext implements routine.Planner.
 func (h RoutinePlanner) ExecContext(ec *expr.EvalContext, p routine.Plan, args routine.Arguments, mem *memory.Account) (*exec.Context, func()) {
-	if h.state.Args.Agent && (NeedsGateway(p.Physical()) || p.(*Plan).private) {
+	if (h.state.Args.Agent || h.Watch != nil) && (NeedsGateway(p.Physical()) || p.(*Plan).private) {
 		_ = h.state.RequireGateway()
+	}
+	if h.Watch != nil && len(p.Physical().Tables) > 0 {
+		h.Watch(p.(*Plan))
 	}
 	x := h.Observed(h.nestedContext(ec, args.Values, mem), p.(*Plan), "")
 	return x, h.resume(args.At, p.(*Plan), x)

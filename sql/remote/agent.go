@@ -45,6 +45,9 @@ type work struct {
 	// columns are the types of the rows that the gateway expects. size is the sum of the chunks so far.
 	columns []*types.T
 	size    int64
+	// executing says that an error would be one of the statement, and not of the agent's work before or after it.
+	executing bool
+	watcher   watcher
 }
 
 // errDeclined is the reason to decline if no other error says why.
@@ -76,7 +79,7 @@ func (n *Node) newAgent(snapshot *catalog.Snapshot, l login) *agent {
 		return nil
 	}
 	a.State.SetTurnOwner(func() (uint32, bool) { return a.req.pid, a.req.urgent || a.State.Txn.HasLocks() })
-	a.State.OnWarning = func(*sqlstate.Error) { _ = a.State.RequireGateway() }
+	a.State.OnWarning = func(e *sqlstate.Error) { a.keep(&a.reply.warnings, e) }
 	a.State.Client.Messages = noticeKeeper{a.State.Client.Messages, a}
 	return a
 }
@@ -88,13 +91,34 @@ type noticeKeeper struct {
 	owner *agent
 }
 
-func (k noticeKeeper) Notice(e *sqlstate.Error) {
-	a := k.owner
-	if a.size += int64(len(e.Message) + len(e.Detail) + len(e.Hint) + len(e.Where)); a.size > payloadBytesMax || a.req.part.yields != statementResult {
+func (k noticeKeeper) Notice(e *sqlstate.Error) { k.owner.keep(&k.owner.reply.notices, e) }
+
+// keep adds a message to a list of the answer.
+func (a *agent) keep(list *[]sqlstate.Error, e *sqlstate.Error) {
+	if a.req.part.yields != statementResult {
 		_ = a.State.RequireGateway()
-		return
+	} else if a.grow(int64(len(e.Message)+len(e.Detail)+len(e.Hint)+len(e.Where))+messageOverhead) == nil {
+		*list = append(*list, *e)
 	}
-	a.reply.notices = append(a.reply.notices, *e)
+}
+
+// messageOverhead is the memory of a notice besides its texts.
+const messageOverhead = 256
+
+// bytesMax returns the limit for the size of the answer.
+func (a *agent) bytesMax() int64 {
+	if a.req.part.yields == statementResult {
+		return answerBytesMax
+	}
+	return payloadBytesMax
+}
+
+// grow accounts for more bytes of the answer. If there is no room for them, the gateway runs the statement.
+func (a *agent) grow(n int64) error {
+	if a.size += n; a.size > a.bytesMax() || a.State.Eval.Room(a.size) != nil {
+		return a.State.RequireGateway()
+	}
+	return nil
 }
 
 // isRenamed reports whether the role or the database no longer has the name with which the agent has logged in.
@@ -131,7 +155,12 @@ func (a *agent) begin() *txn.Txn {
 	s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable = req.modes.isolation, req.modes.readOnly, req.modes.deferrable
 	ec.TxnTime, ec.Settings.Now, ec.StmtTime, ec.UUIDTime = req.clock.txn, req.clock.txn, req.clock.statement, req.clock.uuid
 	ec.BackendPID = int32(req.pid)
-	return s.ContinueTxn(&req.txn)
+	t := s.ContinueTxn(&req.txn)
+	s.MayEndTransaction = req.mayEnd
+	s.Journal.Resume(req.journal)
+	a.Executor.Writes().Resume(req.deferred, write.Deferred{})
+	a.Executor.NoteDraws(req.draws)
+	return t
 }
 
 // end removes all that the request has left in the session.
@@ -143,7 +172,7 @@ func (a *agent) end(t *txn.Txn) {
 	s.Vars.EndTxn(false)
 	s.Txn.Changes.Reset()
 	s.ResetTxn()
-	s.Eval.Random, s.Eval.Params, a.work = nil, nil, work{}
+	s.Eval.Random, s.Eval.Params, a.Executor.Watch, s.MayEndTransaction, a.work = nil, nil, nil, false, work{}
 	s.Memory.Syntax.Close()
 	s.Memory.Forget()
 	s.Ctx.Finish()
@@ -154,27 +183,25 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	s, r := a.State, &a.reply
 	a.CloseCursors()
 	a.TakeNotifications()
-	*r = reply{status: r.status, notices: r.notices}
+	*r = reply{status: r.status, notices: r.notices, warnings: r.warnings}
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	_, aborted := errors.AsType[*kv.TxnAbortedError](err)
 	lock, waited := errors.AsType[*kv.LockNotAvailableError](err)
 	_, left := errors.AsType[*kv.LeftPartitionError](err)
-	own, _ := err.(*sqlstate.Error)
+	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
+	defer cancel()
 	switch {
 	case r.status == unknown:
 	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups):
 		r.status = unsuitable
 	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
-	case t.Isolation() == kv.Serializable:
-		// Even an error tells the client something about the rows, so the transaction must record the reads that have led to it.
-		// Abandon drops the reads of the agent. So the gateway repeats the statement, at the same snapshot.
-	case own != nil && own.Code.DependsOnRows() && s.Ctx.Cause() == nil && a.req.part.yields == statementResult:
-		// The statement may have waited for the rows. A repetition would have a later snapshot, and could succeed where PostgreSQL fails.
-		r.violation = []sqlstate.Error{*own}
+	case !a.isFinal(err):
+	case !a.req.txn.ReadsOutliveError():
+		r.violation = []sqlstate.Error{*sqlstate.From(err)}
+	case r.txn.Undo(ctx, t) == nil: // even an error tells the client something about the rows, so the transaction must record the reads
+		r.status, r.violation = undone, []sqlstate.Error{*sqlstate.From(err)}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), abandonTimeout)
-	defer cancel()
 	a.Executor.ReleaseReserved(ctx)
 	if r.status == unknown || r.failure != nil || r.violation != nil || cancelled {
 		r.draws = a.Executor.Draws()
@@ -182,6 +209,21 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 		a.Executor.UndoDraws(ctx)
 	}
 	txn.Abandon(ctx, t)
+}
+
+// isFinal reports whether the client must get an error. A repetition would do the work twice. If the statement has waited for rows, it would
+// also have a later snapshot, and could succeed where PostgreSQL fails. Conflicts and the troubles of this node are not final.
+func (a *agent) isFinal(err error) bool {
+	e, ok := err.(*sqlstate.Error)
+	if !ok || a.State.Ctx.Cause() != nil || a.req.part.yields != statementResult {
+		return false
+	}
+	if e.Code.DependsOnRows() {
+		return true
+	}
+	class := string(e.Code[:min(2, len(e.Code))])
+	return a.executing && (e.Cause == nil || e.Code == sqlstate.LockNotAvailable) && !e.Code.Transient() && e.Severity != "FATAL" &&
+		class != "08" && class != "40" && class != "XX" && !errors.Is(err, write.ErrPartitionChanged) && a.State.Node.Refused() == nil
 }
 
 // runTraced calls run, within a trace span if the client traces the statement.
@@ -203,7 +245,7 @@ func (a *agent) runTraced() (err error) {
 // run runs the request, and fills the answer.
 func (a *agent) run() error {
 	s, t := a.State, a.State.Txn.KV
-	c, params, err := a.compile()
+	st, c, params, err := a.compile()
 	if err != nil {
 		return err
 	}
@@ -218,31 +260,47 @@ func (a *agent) run() error {
 	if s.Node.Catalog.Snapshot().Fingerprint(s.Database) != a.req.fingerprint {
 		return errDeclined
 	}
-	err = a.execute(c, params)
-	if err == nil && a.req.grant.At != 0 && s.Txn.Deferred.Pending() {
+	f := footprintOf(c)
+	if a.executing = true; f.isCall() {
+		a.Executor.Watch = a.watcher.note
+	}
+	if f.do {
+		err = a.Do(st.(*ast.Do))
+	} else {
+		err = a.execute(c, params)
+	}
+	if s.MayEndTransaction = false; err == nil && a.req.grant.At != 0 && s.Txn.Deferred.Pending() {
 		err = a.Executor.CheckDeferred((*write.Deferred).Check)
 	}
-	if err == nil {
-		err = a.checkEffects()
-	}
 	if err != nil {
+		return err
+	}
+	a.executing = false
+	if err := a.checkEffects(); err != nil {
 		return err
 	}
 	r := &a.reply
 	r.draws, r.uuidTime, r.changes = a.Executor.Draws(), s.Eval.UUIDTime, s.Txn.Changes
 	err = a.conclude()
-	r.moved = txn.LeftNode(t) && a.req.part.yields == statementResult && !a.isAtData(footprintOf(c))
+	if f.isCall() { // its queries have had snapshots of their own, which LeftNode does not know
+		reach := a.watcher.reach(0)
+		r.writing, r.moved = reach.writing, !a.isAtData(reach.accesses)
+	} else {
+		r.moved = txn.LeftNode(t) && a.req.part.yields == statementResult && !a.isAtData(f.accesses)
+	}
 	return err
 }
 
-// isAtData reports whether this node would choose itself for a plan.
-func (a *agent) isAtData(f *footprint) bool {
+// isAtData reports whether the gateway would choose this node if it knew as much about the ranges.
+func (a *agent) isAtData(accesses []access) bool {
 	p := placer{Network: a.cfg.Network, self: a.State.Node.ID}
-	if !p.gains(totalBytes(f.accesses), 0) {
-		s, _ := p.siteOf(f.accesses...)
-		return s.node == p.self
+	if a.req.anyReplica {
+		return slices.Contains(p.replicasOf(accesses), p.self)
 	}
-	s, _ := p.heaviest(f.accesses)
+	s, _ := p.siteOf(accesses...)
+	if s.node != p.self && p.gains(totalBytes(accesses), 0) {
+		s, _ = p.heaviest(accesses)
+	}
 	return s.node == p.self
 }
 
@@ -250,12 +308,18 @@ func (a *agent) isAtData(f *footprint) bool {
 func (a *agent) checkEffects() error {
 	s := a.State
 	a.reply.notifications = a.TakeNotifications()
-	if n := len(a.reply.notifications); n > 0 && (s.Txn.HeldBytes > payloadBytesMax || a.req.part.yields != statementResult) {
+	if n := len(a.reply.notifications); n > 0 && (a.grow(s.Txn.HeldBytes) != nil || a.req.part.yields != statementResult) {
 		return s.RequireGateway()
 	}
-	if a.CloseCursors() || s.Txn.Deferred.Pending() || s.Journal.Used() || s.Eval.Random != nil ||
-		modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
+	if a.CloseCursors() || s.Eval.Random != nil || modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
 		return s.RequireGateway()
+	}
+	if s.Txn.Deferred.Pending() {
+		events, described := s.Txn.Deferred.Events()
+		encoded, size, ok := encodeEvents(events)
+		if a.reply.events = encoded; !described || !ok || a.grow(size) != nil {
+			return s.RequireGateway()
+		}
 	}
 	return cmp.Or(s.Ctx.Cause(), s.Node.Refused())
 }
@@ -264,9 +328,12 @@ func (a *agent) checkEffects() error {
 func (a *agent) conclude() error {
 	s, t, r := a.State, a.State.Txn.KV, &a.reply
 	s.Txn.Catalog.CommitAfterDefinitions()
-	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && len(r.notifications)+len(r.notices) == 0 && s.Node.Catalog.Check() == nil {
+	if grant := &a.req.grant; grant.At != 0 && a.size <= txn.MemoMax && len(r.notifications)+len(r.notices)+len(r.warnings) == 0 && s.Node.Catalog.Check() == nil {
 		deadline, err := s.AwaitCatalogLease()
 		if err != nil {
+			return err
+		}
+		if err := s.Journal.Flush(s.Ctx); err != nil {
 			return err
 		}
 		t.SetWindow(0, deadline)
@@ -285,18 +352,22 @@ func (a *agent) conclude() error {
 		return err
 	}
 	r.status, r.uses = finished, s.Txn.Catalog.Locks.AppendUses(nil)
+	r.deferred, r.journal = a.Executor.Writes().Lend(), s.Journal.Return(a.req.journal)
 	r.txn.Finish(t)
 	return nil
 }
 
-// compile returns the plan and the parameters of the request.
-func (a *agent) compile() (*query.Plan, []types.Datum, error) {
+// compile returns the statement, the plan and the parameters of the request.
+func (a *agent) compile() (ast.Statement, *query.Plan, []types.Datum, error) {
 	s, req := a.State, a.req
 	statements, err := a.Planner.Parse(req.text)
 	if err != nil || len(statements) != 1 {
-		return nil, nil, s.RequireGateway()
+		return nil, nil, nil, s.RequireGateway()
 	}
 	st := statements[0]
+	if _, ok := st.AST.(*ast.Do); ok {
+		return st.AST, DoPlan(s.Database, req.text), nil, nil
+	}
 	if explain, ok := st.AST.(*ast.Explain); ok {
 		st.AST = explain.Statement
 	}
@@ -312,15 +383,15 @@ func (a *agent) compile() (*query.Plan, []types.Datum, error) {
 	}
 	generic, err := a.Planner.Compile(&st, declared)
 	if err != nil || footprintOf(generic).signature != req.signature {
-		return nil, nil, s.RequireGateway()
+		return nil, nil, nil, s.RequireGateway()
 	}
 	batch, err := readBatch(req.params, generic.Params, s.Eval.Settings)
 	if err != nil {
-		return nil, nil, s.RequireGateway()
+		return nil, nil, nil, s.RequireGateway()
 	}
 	params := batch.ReadRow(nil, 0)
 	c, err := a.choose(st.AST, generic, params)
-	return c, params, err
+	return st.AST, c, params, err
 }
 
 // choose returns the plan for the parameters. If the request has a digest, it also tries the plans that the gateway may have preferred.
@@ -380,6 +451,8 @@ func (a *agent) execute(c *query.Plan, params []types.Datum) (err error) {
 	}
 	if req.part.yields == partialGroups {
 		a.reply.count, err = exec.PartialGroups(s.Ctx, p, x, a.addChunk)
+	} else if c.Call && c.Columns == nil {
+		_, err = exec.Run(s.Ctx, p, x, nil)
 	} else {
 		a.reply.count, err = exec.Run(s.Ctx, p, x, a)
 	}
@@ -395,16 +468,13 @@ func (a *agent) Rows(b *types.Batch) error {
 	for k := range b.Len() {
 		size += run.RowBytes(b.Cols, b.RowAt(k))
 	}
-	if size > payloadBytesMax { // the rows may share one large value
+	if size > a.bytesMax() { // the rows may share one large value
 		return a.State.RequireGateway()
 	}
 	return a.addChunk(appendBatch(make([]byte, 0, size+int64(8*b.Len()*len(b.Cols))), b))
 }
 
 func (a *agent) addChunk(chunk []byte) error {
-	if a.size += int64(len(chunk)); a.size > payloadBytesMax {
-		return a.State.RequireGateway()
-	}
 	a.reply.chunks = append(a.reply.chunks, chunk)
-	return a.State.Eval.Room(a.size)
+	return a.grow(int64(len(chunk)))
 }

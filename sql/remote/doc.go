@@ -19,6 +19,9 @@
 //     then runs the rest.
 //  3. Otherwise, a statement that reads most of its bytes on one other node runs there.
 //
+// The tables of a call, such as SELECT f(), CALL or DO, are those of its earlier executions (profile.go). A gateway node sends a statement that
+// only reads to any replica (readers.go). A session with the setting spanlite.untrusted sends nothing.
+//
 // A request names a part by the ID of its root. The agent must then have exactly the gateway's plan, which a digest shows.
 //
 // Agents do not replace pushdown (package scan) or early reads (sql/exec/dryrun.go, sql/exec/write/prefetch.go). These serve a table whose
@@ -26,15 +29,17 @@
 //
 // # Fallback
 //
-// Usually the gateway decides that a statement fails. An agent that cannot finish declines, and leaves no effect. The gateway then runs the
-// statement itself, as it does if the answer is lost. The exceptions are aborts, deadlocks and lock timeouts: the client must
-// not wait twice. A row that leaves its partition during a wait also fails the statement, as in PostgreSQL. So do a violated constraint and an
-// exception of PL/pgSQL below SERIALIZABLE, because a repetition would see other rows.
+// A statement should not run twice: this doubles its time, and after a wait the repetition sees other rows. So the gateway keeps a statement
+// if its plan or its profile shows that it needs the session. Otherwise the answer brings back all effects: notices, notifications, numbers of
+// sequences, deferred events (deferred.go), the journal for replication slots, and errors (agent.isFinal).
+//
+// An agent that still cannot finish declines, and leaves no effect. The gateway then runs the statement itself, as it does if the answer is lost.
 // An agent that declines gives its numbers back to their sequences, unless others have drawn since.
 // A statement that fails or is cancelled keeps them. So the gateway waits a moment for the answer of a cancelled agent, which has currval.
 //
-// An agent declines after any other error, if its answer would be large, if a range has no leaseholder, and if the statement needs the client's
-// session (session.State.RequireGateway). In the last case and for large answers, the session keeps the next executions for itself.
+// An agent declines after a conflict that the gateway may retry, and if its node lacks a resource or a leaseholder. It also declines if its
+// answer would be too large, and if the statement needs the client's session (session.State.RequireGateway). In these two cases, the gateway's
+// node keeps the next executions, and watches whether they need the session too.
 //
 // # Table locks
 //

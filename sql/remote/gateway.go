@@ -29,30 +29,29 @@ type Gateway struct {
 	node *Node
 	// tried says that the running statement has sent work. It runs its further attempts itself.
 	tried bool
-	// pauses has the number of executions that stay on this node.
-	pauses map[pauseKey]int
+	// turn selects the replica for reads (readers.go).
+	turn uint32
+	// watched describes the running statement if it runs here, and its profile learns from it.
+	watched struct {
+		// profile is nil at other times.
+		profile *profile
+		watcher
+		call        bool
+		fingerprint uint64
+		// needs is session.Effects.NeededGateway before the statement.
+		needs int
+		base  txn.DelegateBase
+	}
 	// tasks is scratch memory.
 	tasks [1]task
 }
-
-// pauseKey identifies a generic plan. An agent may fail only within blocks, for example because of deferred constraints.
-type pauseKey struct {
-	plan uint64
-	ends bool
-}
-
-const (
-	// pauseUnsuitable keeps the wasted work at a few percent. pauseMoved lets the gateway find the new leaseholders.
-	pauseUnsuitable, pauseMoved = 32, 4
-	pausesMax                   = 256
-)
 
 // Statement is one execution of a statement.
 type Statement struct {
 	// Text has the statement, or an EXPLAIN of it. Declared is the argument of query.Planner.Compile.
 	Text     string
 	Declared []*types.T
-	// Chosen is the plan for the parameters. It may equal Generic.
+	// Chosen is the plan for the parameters. It may equal Generic. For DO, both are the result of DoPlan.
 	Generic, Chosen *query.Plan
 	Params          []types.Datum
 	// Ends says that the statement is the whole transaction, and that the commit needs nothing else of the session.
@@ -87,42 +86,116 @@ type Outcome struct {
 func (g *Gateway) Enabled() bool {
 	s := g.State
 	return (s.Vars.Planner.AlwaysRemote || !s.Vars.Planner.NoRemote && g.node.cfg.Exchange != nil && !s.Node.Catalog.Alone()) &&
-		!g.tried && !s.Args.Subscriber && !s.Args.Maintenance
+		!g.tried && !s.Vars.Limits.Untrusted && !s.Args.Subscriber && !s.Args.Maintenance
+}
+
+// watch lets the profile of a statement learn from its execution on this node.
+func (g *Gateway) watch(st *Statement, fingerprint uint64) {
+	s, w := g.State, &g.watched
+	w.profile, w.call, w.fingerprint = g.node.profiles.ensure(keyOf(st)), footprintOf(st.Chosen).isCall(), fingerprint
+	w.needs, w.base = s.Effects.NeededGateway, txn.DelegateBase(s.Txn.KV.Meta().Seq)
+	g.Executor.Watch = w.note
+}
+
+// Watches reports whether the session must call Finished for the running statement.
+func (g *Gateway) Watches() bool { return g.watched.profile != nil }
+
+// Finished is called after a statement has succeeded, and before its commit. hasCursors is as in Statement.
+func (g *Gateway) Finished(hasCursors bool) {
+	s := g.State
+	if hasCursors && g.watched.call || s.Txn.KV != nil && g.watched.base.ExceededBy(s.Txn.KV) {
+		_ = s.RequireGateway()
+	}
 }
 
 // EndStatement is called after the last attempt of each statement.
-func (g *Gateway) EndStatement() { g.tried = false }
+func (g *Gateway) EndStatement() {
+	g.tried = false
+	w := &g.watched
+	if w.profile == nil {
+		return
+	}
+	if g.State.Effects.NeededGateway != w.needs {
+		w.profile.stay.Store(stayUnsuitable)
+	}
+	if w.call && len(w.watcher) > 0 {
+		w.profile.learn(w.reach(w.fingerprint))
+	}
+	clear(w.watcher)
+	w.profile, w.watcher, g.Executor.Watch = nil, w.watcher[:0], nil
+}
 
-// tasksOf returns the tasks of a statement, which are valid until the next call.
-func (g *Gateway) tasksOf(st *Statement, snapshot *catalog.Snapshot) []task {
+// route is the decision where a statement runs.
+type route struct {
+	// tasks is empty if all of it runs on this node. The tasks are valid until the next decision.
+	tasks []task
+	// writing includes the known writes of a call.
+	writing
+	// spread says that the task goes to a follower.
+	spread bool
+}
+
+// routeOf decides where a statement would best run. It does not ask whether the state of the session can travel.
+func (g *Gateway) routeOf(st *Statement, snapshot *catalog.Snapshot) (r route) {
 	s, p := g.State, st.Chosen.Plan
-	always := s.Vars.Planner.AlwaysRemote
-	if len(p.Tables) == 0 || !always && g.needsOneRequest(st) {
-		return nil
+	if len(p.Tables) == 0 && !p.MayCallUserCode() {
+		return r
+	}
+	placer := placer{Network: g.node.cfg.Network, self: s.Node.ID, catalog: snapshot, always: s.Vars.Planner.AlwaysRemote, seed: s.Vars.Planner.Seed}
+	spreads, single := placer.Readers != nil && !placer.always && !s.Txn.HasLocks(), !placer.always && g.needsOneRequest(st)
+	if single && !spreads {
+		return r
 	}
 	f := footprintOf(st.Chosen)
 	if !f.movable {
-		return nil
+		return r
 	}
-	placer := placer{Network: g.node.cfg.Network, self: s.Node.ID, catalog: snapshot, always: always, seed: s.Vars.Planner.Seed}
-	tasks := placer.place(g.tasks[:0], p, f)
-	if len(tasks) == 0 || !g.maySend(st) {
-		return nil
+	reads := !session.MayWrite(p)
+	if f.isCall() {
+		known := g.node.profiles.find(keyOf(st)).reachIn(snapshot.Fingerprint(s.Database))
+		if known == nil {
+			if placer.always && f.small {
+				r.tasks = append(g.tasks[:0], task{site: site{s.Node.ID, 1}, subtree: p.Root})
+			}
+			return r
+		}
+		learned := *f
+		learned.accesses, learned.writing = known.accesses, known.writing
+		f, reads = &learned, !known.locks
 	}
-	return tasks
+	if r.writing = f.writing; f.defersKeys && !g.commits(st) {
+		return r
+	}
+	if spreads && reads && f.small {
+		if node := placer.follower(f.accesses, g.turn); node != 0 {
+			r.tasks, r.spread = append(g.tasks[:0], task{site: site{node: node}, subtree: p.Root}), true
+			return r
+		}
+	}
+	if !single {
+		r.tasks = placer.place(g.tasks[:0], p, f)
+	}
+	return r
+}
+
+// commits reports whether a statement is its whole transaction.
+func (g *Gateway) commits(st *Statement) bool {
+	return st.Ends || st.Explained && g.State.Txn.Block == session.BlockNone
 }
 
 // needsOneRequest reports whether the gateway is as fast as an agent, because the statement reads one key and does not commit.
 func (g *Gateway) needsOneRequest(st *Statement) bool {
 	c := st.Chosen
-	commits := c.Plan.Writes() && (st.Ends || st.Explained && g.State.Txn.Block == session.BlockNone)
-	return g.Executor.IsPoint(c) && c.EndsWithWrite() && !commits && c.Plan.Kind != plan.KindInsert
+	return g.Executor.IsPoint(c) && c.EndsWithWrite() && !(c.Plan.Writes() && g.commits(st)) && c.Plan.Kind != plan.KindInsert
 }
+
+// mayWrite is session.MayWrite for all statements that can travel.
+func mayWrite(c *query.Plan) bool { return c.Call || session.MayWrite(c.Plan) }
 
 // maySend reports whether a request can describe all state on which the statement may depend.
 func (g *Gateway) maySend(st *Statement) bool {
 	s, p := g.State, st.Chosen.Plan
-	if session.MayWrite(p) && (!s.Txn.Deferred.IsInitial() || s.Journal.Followed()) {
+	if mayWrite(st.Chosen) && !(s.Txn.Deferred.MayLend() && s.Journal.MayLend()) {
 		return false
 	}
 	if temp := s.Catalog().Path.TempSchema; temp != 0 {
@@ -132,13 +205,17 @@ func (g *Gateway) maySend(st *Statement) bool {
 			}
 		}
 	}
-	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && g.Planner.IsReproducible(st.Generic) && s.Eval.Random == nil &&
-		!(st.HasCursors && p.MayCallUserCode()) && len(s.Active) == 0
+	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && (footprintOf(st.Chosen).do || g.Planner.IsReproducible(st.Generic)) &&
+		s.Eval.Random == nil && !(st.HasCursors && p.MayCallUserCode()) && len(s.Active) == 0
 }
 
 // Describe returns explain.Options.RunsOn for a statement.
 func (g *Gateway) Describe(st *Statement) map[int]string {
-	return describe(g.tasksOf(st, g.State.Node.Catalog.Snapshot()))
+	tasks := g.routeOf(st, g.State.Node.Catalog.Snapshot()).tasks
+	if len(tasks) > 0 && !g.maySend(st) {
+		tasks = nil
+	}
+	return describe(tasks)
 }
 
 func describe(tasks []task) map[int]string {
@@ -155,32 +232,29 @@ func describe(tasks []task) map[int]string {
 func (g *Gateway) Run(st *Statement) (Outcome, error) {
 	s := g.State
 	snapshot := s.Node.Catalog.Snapshot()
-	tasks := g.tasksOf(st, snapshot)
-	if len(tasks) == 0 || g.pausing(st) || session.MayWrite(st.Chosen.Plan) && !s.Journal.MaySkipAll() {
+	route := g.routeOf(st, snapshot)
+	call := st.Chosen.Plan.MayCallUserCode() && footprintOf(st.Chosen).isCall()
+	if len(route.tasks) == 0 && !call || g.Watches() || !g.maySend(st) {
+		return Outcome{}, nil
+	}
+	if g.node.profiles.find(keyOf(st)).stays() || len(route.tasks) == 0 {
+		g.watch(st, snapshot.Fingerprint(s.Database))
 		return Outcome{}, nil
 	}
 	var req request
-	if !g.describeStatement(&req, st, snapshot) {
+	if !g.describeStatement(&req, st) {
 		return Outcome{}, nil
 	}
 	g.tried = true
-	if tasks[0].yields == statementResult {
-		return g.runStatement(st, &req, &tasks[0], snapshot)
+	if route.tasks[0].yields == statementResult {
+		return g.runStatement(st, &req, &route)
 	}
-	rest, err := g.runParts(st, &req, tasks)
+	req.fingerprint = snapshot.Fingerprint(s.Database)
+	rest, err := g.runParts(st, &req, route.tasks)
 	return Outcome{Rest: rest}, err
 }
 
-func (g *Gateway) pausing(st *Statement) bool {
-	key := pauseKey{st.Generic.Serial(), st.Ends}
-	if g.pauses[key] == 0 {
-		return false
-	}
-	g.pauses[key]--
-	return true
-}
-
-// note counts an answer, and learns from it.
+// note counts an answer, and learns from it. used is false if the gateway repeats the work.
 func (g *Gateway) note(st *Statement, t *task, r *reply, used bool) {
 	if used {
 		g.node.cfg.Metrics.RemoteRuns.Add(1)
@@ -189,23 +263,31 @@ func (g *Gateway) note(st *Statement, t *task, r *reply, used bool) {
 	} else {
 		g.node.cfg.Metrics.RemoteFallbacks.Add(1)
 	}
-	pause := pauseMoved
-	if r.status == unsuitable {
-		pause = pauseUnsuitable
-	} else if !r.moved {
-		return
+	switch {
+	case r.status == unsuitable || r.bytes() > payloadBytesMax:
+		g.node.profiles.ensure(keyOf(st)).stay.Store(stayUnsuitable)
+	case r.moved && !g.State.Vars.Planner.AlwaysRemote:
+		g.node.profiles.ensure(keyOf(st)).stay.Store(stayMoved)
 	}
-	if g.pauses == nil || len(g.pauses) == pausesMax {
-		g.pauses = map[pauseKey]int{}
-	}
-	g.pauses[pauseKey{st.Generic.Serial(), st.Ends}] = pause
 }
 
-// describeStatement fills the fields of req that all tasks share. It returns false if they are too large.
-func (g *Gateway) describeStatement(req *request, st *Statement, snapshot *catalog.Snapshot) bool {
+// noteWrites adds the writes that the functions of a call have made on an agent to its profile.
+func (g *Gateway) noteWrites(st *Statement, fingerprint uint64, w writing) {
+	p := g.node.profiles.find(keyOf(st))
+	if known := p.reachIn(fingerprint); known != nil {
+		wider := *known
+		wider.add(w)
+		if !wider.equal(&known.writing) {
+			p.learn(wider)
+		}
+	}
+}
+
+// describeStatement fills the fields of req that all tasks share, except the fingerprint. It returns false if they are too large.
+func (g *Gateway) describeStatement(req *request, st *Statement) bool {
 	s, ec := g.State, g.State.Eval
 	*req = request{
-		login: login{s.Database, s.LoginUserID}, pid: s.Args.PID, fingerprint: snapshot.Fingerprint(s.Database), settings: s.Vars.Encoded(),
+		login: login{s.Database, s.LoginUserID}, pid: s.Args.PID, settings: s.Vars.Encoded(),
 		modes: modesOf(s), clock: clock{ec.TxnTime, ec.StmtTime, ec.UUIDTime}, urgent: !ec.Turn.MayPause(s.Txn.HasLocks()),
 		text: st.Text, signature: footprintOf(st.Chosen).signature, analyze: st.Analysis != nil, declared: make([]declaredType, len(st.Declared)),
 	}
@@ -254,28 +336,41 @@ type sendError interface {
 }
 
 // runStatement lets an agent run the whole statement.
-func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *catalog.Snapshot) (out Outcome, err error) {
-	s, t, f := g.State, g.State.Txn.KV, footprintOf(st.Chosen)
-	role := txn.SoleReader
-	if session.MayWrite(st.Chosen.Plan) {
-		role = txn.SoleWriter
+func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out Outcome, err error) {
+	s, t, p, at := g.State, g.State.Txn.KV, st.Chosen.Plan, &route.tasks[0]
+	role, f := txn.SoleReader, footprintOf(st.Chosen)
+	if mayWrite(st.Chosen) {
+		role, req.deferred, req.journal = txn.SoleWriter, g.Executor.Writes().Lend(), s.Journal.Lend()
 	}
+	snapshot := s.Node.Catalog.Snapshot() // after journal.Writer.Lend
+	req.fingerprint, req.anyReplica, req.mayEnd = snapshot.Fingerprint(s.Database), route.spread, st.Chosen.Call && !s.Txn.InBlock()
 	// No error may follow the commit, but the client's encoding may lack a character of the result.
-	if st.Ends && f.written.Start != nil && !t.Used() && !s.Vars.Fence.Set && (f.result == nil || !s.Vars.Conversion.ClientEncoding.Converts()) {
-		req.grant = txn.NewGrant(t, f.written)
+	if st.Ends && role == txn.SoleWriter && route.written.Start != nil && !t.Used() && !s.Vars.Fence.Set &&
+		(f.result == nil || !s.Vars.Conversion.ClientEncoding.Converts()) {
+		req.grant = txn.NewGrant(t, route.written)
 	}
 	if req.analyze {
-		req.digest = digestOf(st.Chosen.Plan)
+		req.digest = digestOf(p)
+	}
+	if p.MayCallUserCode() || p.Traits.Any(expr.ReadsSequence) {
+		req.draws = g.Executor.LastDraws()
 	}
 	req.txn.Export(t, at.node, role)
 	var grace time.Duration
-	if role == txn.SoleWriter || st.Chosen.Plan.Traits.Any(expr.CallsVolatile) { // it may draw numbers
+	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) { // it may draw numbers
 		grace = outcomeGrace
 	}
 	r := g.exchange(at.node, req, grace)
 	defer func() {
-		if g.note(st, at, &r, out.Done); out.Done || err != nil {
+		ended := out.Done || err != nil
+		if g.note(st, at, &r, ended); ended {
 			g.Executor.NoteDraws(r.draws)
+		}
+		if route.spread && (r.moved || !ended) {
+			g.turn++
+		}
+		if r.locks {
+			g.noteWrites(st, req.fingerprint, r.writing)
 		}
 	}()
 	switch {
@@ -290,9 +385,9 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 	if r.status == committed && err != nil {
 		return Outcome{}, &kv.AmbiguousError{Cause: err}
 	}
-	if r.status == committed || r.status == finished && err == nil && s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) && r.txn.Join(t, at.node) {
+	if r.status == committed || r.status == finished && err == nil && g.join(&r, role, at.node, snapshot) {
 		s.Eval.UUIDTime = r.uuidTime
-		r.tell(s.Client)
+		r.tell(s)
 		for _, n := range r.notifications {
 			if err := g.Notify(n[0], n[1]); err != nil {
 				return Outcome{}, err
@@ -300,35 +395,67 @@ func (g *Gateway) runStatement(st *Statement, req *request, at *task, snapshot *
 		}
 		return Outcome{Done: true, Count: r.count, Batches: batches, Committed: r.status == committed}, nil
 	}
-	return Outcome{}, g.discard(&r, role, st.Chosen.Plan)
-}
-
-// discard prepares the session to run a statement itself. It returns an error if the statement has failed.
-func (g *Gateway) discard(r *reply, role txn.Role, p *plan.Physical) error {
-	s := g.State
-	if role == txn.SoleWriter {
+	if r.status == undone {
+		r.txn.Join(t, at.node) // it has no writes, so this cannot fail
+	} else if role == txn.SoleWriter {
 		var unknownLocks []keys.Span
 		for i := 0; r.status == unknown && i < len(p.Tables); i++ {
 			unknownLocks = append(unknownLocks, p.Tables[i].Span())
 		}
-		r.txn.Discard(s.Ctx, s.Txn.KV, unknownLocks)
+		if r.status == unknown && f.isCall() && route.written.Start != nil {
+			unknownLocks = append(unknownLocks, route.written)
+		}
+		r.txn.Discard(s.Ctx, t, unknownLocks)
 	}
-	err := s.Eval.Canceled()
+	if role == txn.SoleWriter {
+		s.Journal.Resume(req.journal)
+	}
+	return Outcome{}, g.errorOf(&r)
+}
+
+// join adds the work of an agent to the transaction. If it returns false, the caller must discard the answer.
+func (g *Gateway) join(r *reply, role txn.Role, from keys.NodeID, snapshot *catalog.Snapshot) bool {
+	s, writes := g.State, g.Executor.Writes()
+	if !s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) {
+		return false
+	}
+	if role != txn.SoleWriter {
+		return r.txn.Join(s.Txn.KV, from)
+	}
+	events, ok := readEvents(r.events, snapshot, s.Eval.Settings)
+	if !ok {
+		return false
+	}
+	deferred, ok := writes.Rebuild(events, snapshot)
+	if !ok || !r.txn.Join(s.Txn.KV, from) {
+		return false
+	}
+	writes.Resume(r.deferred, deferred)
+	s.Journal.Resume(r.journal)
+	return true
+}
+
+// errorOf returns the error of a statement that an agent has not finished. It returns nil if the session must run the statement itself.
+func (g *Gateway) errorOf(r *reply) error {
+	err := g.State.Eval.Canceled()
 	if r.failure != nil {
 		err = cmp.Or(kv.Codec{}.ReadError(r.failure))
 	} else if len(r.violation) > 0 {
 		err = &r.violation[0]
 	}
 	if err != nil {
-		r.tell(s.Client)
+		r.tell(g.State)
 	}
 	return err
 }
 
-// tell sends the notices of an answer.
-func (r *reply) tell(client session.Client) {
+// tell logs the warnings of an answer, and sends its notices.
+func (r *reply) tell(s *session.State) {
+	for i := 0; i < len(r.warnings) && s.OnWarning != nil; i++ {
+		s.OnWarning(&r.warnings[i])
+	}
 	for i := range r.notices {
-		client.Notice(&r.notices[i])
+		s.Client.Notice(&r.notices[i])
 	}
 }
 

@@ -10,7 +10,9 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/replication/journal"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
@@ -19,9 +21,11 @@ import (
 
 const (
 	// version is the first byte of a request. An agent answers other versions with an empty message.
-	version = 1
-	// payloadBytesMax limits a request, and the rows of an answer. The gateway reads larger results itself, in pages.
+	version = 2
+	// payloadBytesMax limits a request, and the expected rows of an answer. The gateway reads larger results itself, in pages.
 	payloadBytesMax = 4 << 20
+	// answerBytesMax limits the answer for a whole statement whose estimate was too low. An answer delays all others on its connection.
+	answerBytesMax = 32 << 20
 )
 
 // login selects the agents that can serve a session.
@@ -49,8 +53,14 @@ type request struct {
 	digest  []byte
 	part    part
 	analyze bool
+	// anyReplica says that the gateway has chosen a follower on purpose. mayEnd is session.Frame.MayEndTransaction.
+	anyReplica, mayEnd bool
 
-	txn txn.Delegation
+	// draws has the results of currval, if the statement may need them.
+	draws    []query.Draw
+	deferred write.Loan
+	journal  journal.Loan
+	txn      txn.Delegation
 	// grant.At is zero unless the agent may commit.
 	grant txn.Grant
 }
@@ -101,7 +111,7 @@ func (r *request) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.fingerprint, &r.signature)
 	c.Bytes(&r.settings)
 	c.String(&r.modes.isolation)
-	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze, &r.urgent)
+	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze, &r.urgent, &r.anyReplica, &r.mayEnd)
 	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.uuid)
 	c.TraceParent(&r.trace)
 	c.String(&r.text)
@@ -117,6 +127,9 @@ func (r *request) code(c *kv.Coder) {
 	for i := range kv.CodeList(c, &r.part.omitted) {
 		kv.CodeInts(c, &r.part.omitted[i])
 	}
+	codeDraws(c, &r.draws)
+	r.deferred.Code(c)
+	r.journal.Code(c)
 	r.txn.Code(c)
 	c.Span(&r.grant.Span)
 	kv.CodeInts(c, &r.grant.At, &r.grant.Until)
@@ -131,6 +144,8 @@ const (
 	// declined means that the request has had no effect. After unsuitable, the next execution would probably be declined too.
 	declined
 	unsuitable
+	// undone means that the statement has failed, and that the transaction must keep its reads (txn.Delegation.Undo).
+	undone
 	finished
 	committed
 )
@@ -149,10 +164,16 @@ type reply struct {
 	txn      txn.Delegation
 	uses     []catalog.Use
 	changes  stats.Changes
+	// writing has the writes of the functions of a call.
+	writing
+	// deferred and events have the work for the end of the transaction.
+	deferred write.Loan
+	events   []event
+	journal  journal.Loan
 	// notifications has pairs of a channel and a payload, which the gateway sends with its commit.
 	notifications [][2]string
-	// notices are the messages for the client. The gateway sends them unless it runs the statement again.
-	notices []sqlstate.Error
+	// notices are the messages for the client, and warnings those for the log. The gateway drops both if it runs the statement again.
+	notices, warnings []sqlstate.Error
 	// measured has the measurements as JSON, or is nil.
 	measured []byte
 }
@@ -190,7 +211,15 @@ func (r *reply) code(c *kv.Coder) {
 		c.String(&r.notifications[i][0])
 		c.String(&r.notifications[i][1])
 	}
+	c.Span(&r.written)
+	c.Bools(&r.locks, &r.defersKeys)
+	r.deferred.Code(c)
+	for i := range kv.CodeList(c, &r.events) {
+		r.events[i].code(c)
+	}
+	r.journal.Code(c)
 	codeMessages(c, &r.notices)
+	codeMessages(c, &r.warnings)
 	codeMessages(c, &r.violation)
 	c.Bytes(&r.measured)
 }
@@ -213,8 +242,12 @@ func (r *result) code(c *kv.Coder) {
 	for i := range kv.CodeList(c, &r.chunks) {
 		c.Bytes(&r.chunks[i])
 	}
-	for i := range kv.CodeList(c, &r.draws) {
-		d := &r.draws[i]
+	codeDraws(c, &r.draws)
+}
+
+func codeDraws(c *kv.Coder, draws *[]query.Draw) {
+	for i := range kv.CodeList(c, draws) {
+		d := &(*draws)[i]
 		kv.CodeInts(c, &d.Sequence)
 		kv.CodeInts(c, &d.Value)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -12,12 +13,17 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
 // Network connects a node with the others.
 type Network struct {
 	// Leaseholder returns the probable leaseholder of a span, or 0 if none is known. ok is false if there are several.
 	Leaseholder func(keys.Span) (node keys.NodeID, ok bool)
+	// Replicas narrows a list to the nodes that probably have all rows of a span. A nil list stands for all nodes. Replicas may be nil.
+	Replicas func(nodes []keys.NodeID, span keys.Span) []keys.NodeID
+	// Readers narrows a list to the nodes over which this node spreads its reads. leaseholder may be 0. Readers is nil on a node with data.
+	Readers func(nodes []keys.NodeID, leaseholder keys.NodeID) []keys.NodeID
 	// Exchange passes a request to Node.Serve on another node, and returns the answer. It is nil on a node without a network. After the end
 	// of ctx, it waits up to grace for the answer of the cancelled call.
 	Exchange func(ctx context.Context, to keys.NodeID, request []byte, grace time.Duration) (reply []byte, err error)
@@ -33,6 +39,8 @@ type Session struct {
 	// Notify runs NOTIFY. TakeNotifications removes the notifications of the transaction, and returns their channels and payloads.
 	Notify            func(channel, payload string) error
 	TakeNotifications func() [][2]string
+	// Do runs DO.
+	Do func(*ast.Do) error
 }
 
 // Config configures a Node.
@@ -50,7 +58,10 @@ type Config struct {
 type Node struct {
 	cfg Config
 	// pools divides the agents by the sessions that they serve. So a session usually meets its own settings and the plans of its functions.
-	pools [32]pool
+	pools    [32]pool
+	profiles profiles
+	// sessions counts the gateways, so that consecutive sessions read from different replicas.
+	sessions atomic.Uint32
 }
 
 type pool struct {
@@ -73,7 +84,9 @@ func NewNode(cfg Config) *Node {
 }
 
 // NewGateway returns the gateway of a session.
-func (n *Node) NewGateway(s Session) *Gateway { return &Gateway{Session: s, node: n} }
+func (n *Node) NewGateway(s Session) *Gateway {
+	return &Gateway{Session: s, node: n, turn: n.sessions.Add(1)}
+}
 
 // Serve runs a request of a gateway, and appends the answer to dst. It does not keep encoded.
 func (n *Node) Serve(ctx context.Context, gateway keys.NodeID, encoded, dst []byte) []byte {

@@ -36,13 +36,45 @@ type footprint struct {
 	// movable is false if the plan needs its gateway.
 	movable  bool
 	accesses []access
-	// written covers the tables that the statement itself writes. It is zero if there are none.
-	written keys.Span
+	writing
 	// result has the types of the result. signature is a hash of these and of the types of the parameters.
 	result    []*types.T
 	signature uint64
 	// small says that the rows and the writes will probably fit into an answer.
 	small bool
+	// code is a hash of the user-defined functions that the plan calls, and of its tables. Triggers count as calls. It is 0 if there are none.
+	code uint64
+	// do marks the result of DoPlan.
+	do bool
+}
+
+// isCall reports whether only the functions of a plan use tables.
+func (f *footprint) isCall() bool { return f.code != 0 && len(f.accesses) == 0 }
+
+// writing describes the writes of a statement.
+type writing struct {
+	// written covers the tables that the statement itself writes. It is zero if there are none.
+	written keys.Span
+	// locks says that the statement writes or locks rows.
+	locks bool
+	// defersKeys says that a written table has a unique or exclusion constraint that is initially deferred.
+	defersKeys bool
+}
+
+func (w *writing) equal(other *writing) bool {
+	return w.locks == other.locks && w.defersKeys == other.defersKeys &&
+		bytes.Equal(w.written.Start, other.written.Start) && bytes.Equal(w.written.End, other.written.End)
+}
+
+// add extends w by other.
+func (w *writing) add(other writing) {
+	w.locks, w.defersKeys = w.locks || other.locks, w.defersKeys || other.defersKeys
+	if start := other.written.Start; start != nil && (w.written.Start == nil || bytes.Compare(start, w.written.Start) < 0) {
+		w.written.Start = start
+	}
+	if bytes.Compare(other.written.End, w.written.End) > 0 {
+		w.written.End = other.written.End
+	}
 }
 
 // access is the use of an index or a table, with the estimated traffic if it is on another node.
@@ -57,15 +89,22 @@ func footprintOf(c *query.Plan) *footprint {
 		return f
 	}
 	p := c.Plan
-	f := &footprint{movable: !c.Call && !p.Ruled && p.Failure == nil && p.AsOf == nil && !query.NeedsGateway(p) && portable(c.Params)}
+	plain := !p.Ruled && p.Failure == nil && p.AsOf == nil
+	f := &footprint{movable: plain && !query.NeedsGateway(p) && !p.Traits.Any(expr.SetsConfig) && portable(c.Params)}
+	f.locks = !p.ReadOnly
 	for _, column := range c.Columns {
 		f.result = append(f.result, column.Type)
 	}
 	for _, t := range slices.Concat(c.Params, f.result) {
 		f.signature = (f.signature ^ uint64(t.OID)) * 1099511628211 // as in FNV-1a
 	}
-	if f.movable {
+	if plain {
 		f.addAccesses(p)
+	}
+	if f.movable {
+		if p.MayCallUserCode() {
+			f.code = codeOf(p)
+		}
 		f.small = portable(f.result) && bytesOf(p.Root) < payloadBytesMax/4 && (p.Kind == plan.KindSelect || p.Root.Kids()[0].Phys().Rows <= writtenRowsMax)
 	}
 	c.Footprint.Store(f)
@@ -86,12 +125,7 @@ func (f *footprint) addAccesses(p *plan.Physical) {
 		}
 		span := t.Span()
 		f.accesses = append(f.accesses, access{table: t.ID, span: span})
-		if f.written.Start == nil || bytes.Compare(span.Start, f.written.Start) < 0 {
-			f.written.Start = span.Start
-		}
-		if bytes.Compare(span.End, f.written.End) > 0 {
-			f.written.End = span.End
-		}
+		f.add(writing{written: span, defersKeys: slices.ContainsFunc(t.Indexes, func(x catalog.Index) bool { return x.Deferred })})
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 var ways = map[string]map[reflect.Type]string{
 	"The request carries it (Gateway.describeStatement, agent.begin).": {
 		state:     "Vars",
+		frame:     "MayEndTransaction",
 		args:      "PID",
 		identity:  "Database LoginUserID",
 		txn:       "KV IsolationName ReadOnly Deferrable",
@@ -36,20 +37,20 @@ var ways = map[string]map[reflect.Type]string{
 		eval:     "Settings User SessionUser Database SearchPath",
 	},
 	"The answer brings the agent's changes back (Gateway.runStatement, Gateway.note).": {
-		state: "Client",
-		txn:   "Changes",
+		state: "Client Journal OnWarning",
+		txn:   "Changes Deferred",
 		parts: "executor notifications",
 	},
 	"The gateway sends nothing while it is in use (Gateway.Enabled, Gateway.maySend, txn.MayDelegate).": {
-		state: "Temp Journal Filling Active EndedInside",
+		state: "Temp Filling Active EndedInside",
 		args:  "Subscriber Maintenance",
-		frame: "Limits Stable MayEndTransaction Applying Firing Event Installing",
-		txn:   "Deferred AsOf AnyReplica Defined LastDefinition onStandby",
+		frame: "Limits Stable Applying Firing Event Installing",
+		txn:   "AsOf AnyReplica Defined LastDefinition onStandby",
 		eval:  "Random",
 		parts: "portals past",
 	},
 	"The agent declines a statement that uses it (session.State.RequireGateway).": {
-		state: "OnWarning Effects ID",
+		state: "Effects ID",
 		args:  "RemoteAddr LocalAddr SystemUser Encrypted",
 		txn:   "Numbers",
 		parts: "advisory files sender prepared ddl utilities",

@@ -11,9 +11,10 @@ import (
 var ErrNeedsGateway = sqlstate.New(sqlstate.QueryCanceled, "the statement needs the session on its gateway")
 
 // RequireGateway precedes each use of state that an agent lacks, and each effect that it cannot pass on. In an agent, it cancels the
-// statement, so no exception handler can hide the error.
+// statement, so no exception handler can hide the error. Another session only counts the call, so that it keeps the next execution, too.
 func (s *State) RequireGateway() error {
 	if !s.Args.Agent {
+		s.Effects.NeededGateway++
 		return nil
 	}
 	s.Ctx.Cancel(ErrNeedsGateway)

@@ -145,6 +145,8 @@ type Effects struct {
 	Lasting int
 	// Irrevocable counts those of them that nothing can undo. These are all except the acquisitions.
 	Irrevocable int
+	// NeededGateway counts the calls of RequireGateway.
+	NeededGateway int
 }
 
 // Irrevocably counts a call that nothing can undo.

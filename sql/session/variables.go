@@ -223,7 +223,7 @@ func (vs *Variables) Setting(name string) (string, bool) {
 
 // SetSetting implements expr.Session for set_config.
 func (vs *Variables) SetSetting(name, value string, local bool) (string, error) {
-	if err := vs.mayAssign(name); err != nil {
+	if err := cmp.Or(vs.state.RequireGateway(), vs.mayAssign(name)); err != nil {
 		return "", err
 	}
 	if err := vs.assign(name, value, local); err != nil {

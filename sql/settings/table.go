@@ -304,6 +304,8 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.NoUserCode = s == "off" }},
 	{Name: "spanlite.scan_page_size", Kind: Integer, Context: User, Unit: "B", Boot: "65536", Min: 1, Max: 256 << 10, Category: catPlanner, Desc: "Sets the size of the first page of a scan. Later pages are up to 32 times as large.",
 		apply: func(v *Values, s string) { v.ScanPageBytes = int64(atoi(s)) }},
+	{Name: "spanlite.untrusted", Kind: Bool, Context: Superuser, Boot: "off", Category: "Resource Usage / Memory", Desc: "Keeps all statements on the node of the session, so that they cannot exhaust the memory of other nodes.",
+		apply: func(v *Values, s string) { v.Limits.Untrusted = s == "on" }},
 	{Name: "spanlite.write_buffer_keys", Kind: Integer, Context: User, Boot: "16000", Min: 1, Max: 100_000, Category: catPlanner, Desc: "Sets the number of keys that a transaction writes in memory before it sends them to their ranges.",
 		apply: func(v *Values, s string) { v.WriteBufferKeys = int(atoi(s)) }},
 	{Name: "spanlite.traceparent", Kind: String, Context: User, Category: "Statistics / Monitoring", Desc: "Sets the span of a distributed trace to which statements belong, in the format of W3C Trace Context.",
@@ -467,6 +469,8 @@ type Staleness struct {
 type Limits struct {
 	// TempBytes is temp_file_limit. A negative number means no limit.
 	TempBytes int64
+	// Untrusted keeps all statements on the node of the session.
+	Untrusted bool
 	// Low and RoleLow are true for low priority.
 	Low, RoleLow bool
 	// MemoryPercent and RoleMemoryPercent are parts of the node's memory for queries.

@@ -172,7 +172,7 @@ func (c *Checker) judge(ctx context.Context, sched schedule, want outcome, p pac
 }
 
 // repeatedOnGateway reports whether the outcome is PostgreSQL's for a waiting statement that is sent only when its wait ends. In a cluster,
-// another node may begin a statement, wait for a row, and then give up because it cannot keep a deferred trigger (docs/compatibility.md).
+// another node may begin a statement, wait for a row, and then give up because it cannot pass on a deferred event (docs/sql.md).
 func (c *Checker) repeatedOnGateway(ctx context.Context, sched schedule, want, got outcome) (bool, error) {
 	if len(c.Subject.nodes) == 1 || !strings.Contains(sched.schema.String(), "initially deferred") {
 		return false, nil

@@ -13,6 +13,9 @@ func TestSmallUpdatesMoveNoLargeValues(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c := cluster.Start(t, cluster.Options{})
 		sessions := []*Session{connect(t, c, 1), connect(t, c, 2), connect(t, c, 3)}
+		for _, s := range sessions {
+			exec(t, s, "SET spanlite.remote_execution = off") // an agent would read the values on its own node
+		}
 		s := sessions[0]
 		exec(t, s, "CREATE TABLE doc (id int PRIMARY KEY, n int, at timestamptz, a text, b text)")
 		exec(t, s, "INSERT INTO doc VALUES (1, 0, NULL, repeat('a', 100000), repeat('b', 100000))")

@@ -105,10 +105,13 @@ func TestFaultsOfAgents(t *testing.T) {
 			"UPDATE a SET v = v + 1 RETURNING v",
 			"WITH w AS (UPDATE b SET v = v + 1) UPDATE a SET v = v + 1 RETURNING v",
 			"UPDATE b SET v = v + 1; UPDATE a SET v = v + 1 RETURNING v",
+			"SELECT add(1) -- UPDATE b",
 		} {
 			for step := range 4 {
 				Simulate(t, func(t *testing.T) {
-					c, s := startAway(t, "CREATE TABLE a AS SELECT 0 v; CREATE TABLE b AS SELECT 0 v", nil)
+					c, s := startAway(t, `CREATE TABLE a AS SELECT 0 v; CREATE TABLE b AS SELECT 0 v;
+						CREATE FUNCTION add(n int) RETURNS int LANGUAGE sql AS 'UPDATE b SET v = v + n; UPDATE a SET v = v + n RETURNING v'`, nil)
+					exec(t, s, "SELECT add(0)")
 					c.Net.SetDelay(oneWay, 0)
 					done := make(chan struct{})
 					time.AfterFunc(oneWay*3/2+time.Duration(step)*oneWay, func() {
@@ -210,7 +213,8 @@ func TestRequestsOfShop(t *testing.T) {
 // TestNumbersUnderLocks checks that numbers follow the order of a row lock, also if an agent declines after it has drawn one.
 func TestNumbersUnderLocks(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
-		c, s := startAway(t, "CREATE TABLE a AS SELECT 0 v; CREATE SEQUENCE s", nil)
+		c, s := startAway(t, `CREATE TABLE a AS SELECT 0 v; CREATE SEQUENCE s;
+			CREATE FUNCTION decline() RETURNS void LANGUAGE plpgsql AS 'BEGIN SET app.declines = late; END'`, nil)
 		const update = "UPDATE a SET v = nextval('s') RETURNING 1 / (new.v > old.v)::int"
 		other := connect(t, c, 3)
 		done := make(chan error)
@@ -218,7 +222,7 @@ func TestNumbersUnderLocks(t *testing.T) {
 			_, err := other.Exec(t.Context(), update)
 			done <- err
 		})
-		exec(t, s, update+", pg_sleep(2), set_config('app.declines', 'late', false)")
+		exec(t, s, update+", pg_sleep(2), decline()")
 		require.NoError(t, <-done)
 	})
 }

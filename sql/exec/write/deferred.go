@@ -73,11 +73,6 @@ func (d *Deferred) PendingOn(table catalog.ID) bool {
 		slices.ContainsFunc(d.running, func(taken *Deferred) bool { return taken.PendingOn(table) })
 }
 
-// IsInitial reports whether d affects statements as it does in a new transaction.
-func (d *Deferred) IsInitial() bool {
-	return !d.Pending() && d.all == asDeclared && len(d.named) == 0
-}
-
 // Reset discards all state, at the end of the transaction.
 func (d *Deferred) Reset() { *d = Deferred{voidable: d.voidable[:0]} }
 

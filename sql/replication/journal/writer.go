@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -122,9 +123,47 @@ func (w *Writer) Followed() bool {
 	return w.followed != catalog.FollowedNone
 }
 
-// MaySkipAll reports whether a statement may write without this Writer, because the database has no slot. A new slot then waits for the
-// transaction.
-func (w *Writer) MaySkipAll() bool { return !w.wants(nil) }
+// Loan is the position of a Writer. With it, the Writer of another node continues the records for one statement (package remote).
+type Loan struct {
+	at     Mark
+	prefix keys.Key
+	// skipped says that the transaction has left out a change.
+	skipped bool
+}
+
+// Code encodes or decodes l.
+func (l *Loan) Code(c *kv.Coder) {
+	c.Bytes(&l.at.chunk)
+	c.Bytes((*[]byte)(&l.prefix))
+	kv.CodeInts(c, &l.at.number)
+	c.Bools(&l.at.adds, &l.skipped)
+}
+
+// MayLend reports whether a Loan can describe w. It cannot once the transaction has recorded descriptors.
+func (w *Writer) MayLend() bool { return w.noted == nil }
+
+// Lend returns the position for another node. That node may leave out changes, so a new slot waits for the transaction until Resume.
+// The other node must use a catalog that is at least as new as this node's after the call.
+func (w *Writer) Lend() Loan {
+	l := w.Return(Loan{})
+	if !l.skipped {
+		w.skipped.Store(w.coll.Generation())
+	}
+	return l
+}
+
+// Return returns the position of a Writer that has continued from borrowed.
+func (w *Writer) Return(borrowed Loan) Loan {
+	return Loan{w.at, w.prefix, borrowed.skipped || w.skipped.Load() != 0}
+}
+
+// Resume continues from the result of Lend or Return.
+func (w *Writer) Resume(l Loan) {
+	w.at, w.prefix = l.at, slices.Clip(slices.Clone(l.prefix))
+	if w.at.chunk = slices.Clone(l.at.chunk); !l.skipped {
+		w.skipped.Store(0)
+	}
+}
 
 // wants reports whether the slots want the changes of t, or messages if t is nil.
 func (w *Writer) wants(t *catalog.Table) bool {

@@ -1,0 +1,109 @@
+package remote
+
+import (
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/exec/write"
+	"github.com/spanlite/spanlite/sql/types"
+)
+
+// event is a write.Event in an answer.
+type event struct {
+	write.EventCause
+	table    catalog.ID
+	version  uint32
+	old, new sparseRow
+}
+
+// sparseRow has the columns of a row that are not NULL. values is the result of appendBatch, or nil if there is no row.
+type sparseRow struct {
+	ordinals []int
+	values   []byte
+}
+
+func (e *event) code(c *kv.Coder) {
+	e.EventCause.Code(c)
+	kv.CodeInts(c, (*uint32)(&e.table), &e.version)
+	for _, row := range []*sparseRow{&e.old, &e.new} {
+		for i := range kv.CodeList(c, &row.ordinals) {
+			kv.CodeInts(c, &row.ordinals[i])
+		}
+		c.Bytes(&row.values)
+	}
+}
+
+// encodeEvents also returns the size of the rows. ok is false if a value cannot travel.
+func encodeEvents(events []write.Event) (encoded []event, size int64, ok bool) {
+	for _, e := range events {
+		old, okOld := encodeRow(e.Table, e.Old)
+		row, okNew := encodeRow(e.Table, e.New)
+		if !okOld || !okNew {
+			return nil, 0, false
+		}
+		encoded, size = append(encoded, event{e.EventCause, e.Table.ID, e.Table.Version, old, row}), size+int64(len(old.values)+len(row.values))
+	}
+	return encoded, size, true
+}
+
+func encodeRow(t *catalog.Table, row types.Row) (s sparseRow, ok bool) {
+	if row == nil || len(row) != len(t.Columns) {
+		return s, row == nil
+	}
+	var ts []*types.T
+	var values types.Row
+	for i, d := range row {
+		if d.IsExternal() {
+			return s, false
+		}
+		if !d.IsNull() && !t.Columns[i].Dropped {
+			s.ordinals, ts, values = append(s.ordinals, i), append(ts, t.Columns[i].Type), append(values, d)
+		}
+	}
+	if !portable(ts) {
+		return s, false
+	}
+	b := run.NewBatch(ts)
+	b.AppendRow(values)
+	s.values = appendBatch(nil, b)
+	return s, true
+}
+
+// readEvents decodes the result of encodeEvents. ok is false if the agent has used another version of a table.
+func readEvents(encoded []event, snapshot *catalog.Snapshot, settings *types.Settings) (events []write.Event, ok bool) {
+	for _, e := range encoded {
+		t, ok := snapshot.ByID(e.table).(*catalog.Table)
+		if !ok || t.Version != e.version {
+			return nil, false
+		}
+		old, okOld := e.old.read(t, settings)
+		row, okNew := e.new.read(t, settings)
+		if !okOld || !okNew {
+			return nil, false
+		}
+		events = append(events, write.Event{EventCause: e.EventCause, Table: t, Old: old, New: row})
+	}
+	return events, true
+}
+
+func (s *sparseRow) read(t *catalog.Table, settings *types.Settings) (_ types.Row, ok bool) {
+	if s.values == nil {
+		return nil, true
+	}
+	ts := make([]*types.T, len(s.ordinals))
+	for i, ord := range s.ordinals {
+		if ord < 0 || ord >= len(t.Columns) {
+			return nil, false
+		}
+		ts[i] = t.Columns[ord].Type
+	}
+	b, err := readBatch(s.values, ts, settings)
+	if err != nil {
+		return nil, false
+	}
+	row := make(types.Row, len(t.Columns))
+	for i, ord := range s.ordinals {
+		row[ord] = b.Cols[i].Get(0).Clone()
+	}
+	return row, true
+}

@@ -1,0 +1,175 @@
+package remote
+
+import (
+	"hash/fnv"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/query"
+)
+
+// The plan of SELECT place_order(7) shows neither the tables of the function, nor whether it needs the client's session. If the gateway sent
+// it on a guess, the agent could give up after most of the work, and the statement would run twice. So such a call first runs on the
+// gateway, which watches it. The result is a profile. All sessions of the node share it, for all statements that call the same functions.
+//
+// A profile only chooses a site. A wrong one costs time, and never changes an answer.
+
+// profile is what a node has learned from earlier executions. It is safe for concurrent use.
+type profile struct {
+	// stay is the number of executions that remain on this node.
+	stay atomic.Int32
+	// reach is nil unless the statement is a call whose functions have used tables.
+	reach atomic.Pointer[reach]
+}
+
+const (
+	// stayUnsuitable keeps the wasted work at a few percent. stayMoved lets the gateway find the new leaseholders.
+	stayUnsuitable, stayMoved = 32, 4
+	// profilesMax bounds the memory of a node whose clients send ever new texts. When it is reached, the node forgets all profiles.
+	profilesMax = 4096
+	// watchedMax limits the plans from which one execution learns.
+	watchedMax = 32
+)
+
+// reach has the tables that the functions of a call use. It is immutable.
+type reach struct {
+	// fingerprint identifies the catalog for which the reach is valid.
+	fingerprint uint64
+	accesses    []access
+	writing
+}
+
+// profileKey identifies a profile by footprint.code or, if this is zero, by a generic plan.
+type profileKey struct{ code, plan uint64 }
+
+func keyOf(st *Statement) profileKey {
+	if code := footprintOf(st.Chosen).code; code != 0 {
+		return profileKey{code: code}
+	}
+	return profileKey{plan: st.Generic.Serial()}
+}
+
+// profiles has the profiles of a node.
+type profiles struct {
+	mu    sync.RWMutex
+	byKey map[profileKey]*profile
+}
+
+// find returns nil if there is no profile.
+func (ps *profiles) find(key profileKey) *profile {
+	ps.mu.RLock()
+	defer ps.mu.RUnlock()
+	return ps.byKey[key]
+}
+
+// ensure is like find, but adds a missing profile.
+func (ps *profiles) ensure(key profileKey) *profile {
+	if p := ps.find(key); p != nil {
+		return p
+	}
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.byKey == nil || len(ps.byKey) == profilesMax {
+		ps.byKey = map[profileKey]*profile{}
+	}
+	if ps.byKey[key] == nil {
+		ps.byKey[key] = new(profile)
+	}
+	return ps.byKey[key]
+}
+
+// stays reports whether the next execution remains on this node, and counts it. p may be nil.
+func (p *profile) stays() bool { return p != nil && p.stay.Load() > 0 && p.stay.Add(-1) >= 0 }
+
+// reachIn returns the reach for a catalog, or nil. p may be nil.
+func (p *profile) reachIn(fingerprint uint64) *reach {
+	if p != nil {
+		if r := p.reach.Load(); r != nil && r.fingerprint == fingerprint {
+			return r
+		}
+	}
+	return nil
+}
+
+// learn makes r the reach. It keeps the writes of earlier executions, because a function may write only now and then.
+func (p *profile) learn(r reach) {
+	if old := p.reachIn(r.fingerprint); old != nil {
+		r.add(old.writing)
+	}
+	p.reach.Store(&r)
+}
+
+// watcher counts the queries that the functions of a call run.
+type watcher []watchedPlan
+
+type watchedPlan struct {
+	*footprint
+	runs int
+}
+
+// note implements query.Executor.Watch.
+func (w *watcher) note(c *query.Plan) {
+	f := footprintOf(c)
+	if i := slices.IndexFunc(*w, func(p watchedPlan) bool { return p.footprint == f }); i >= 0 {
+		(*w)[i].runs++
+	} else if len(*w) < watchedMax {
+		*w = append(*w, watchedPlan{f, 1})
+	}
+}
+
+// reach returns the tables of the queries. Each run counts as a request, which it would be from another node.
+func (w watcher) reach(fingerprint uint64) reach {
+	r := reach{fingerprint: fingerprint}
+	for _, p := range w {
+		r.add(p.writing)
+		for _, a := range p.accesses {
+			a.bytes = float64(p.runs) * (a.bytes + 2*requestBytes)
+			if i := slices.IndexFunc(r.accesses, func(b access) bool { return slices.Equal(a.span.Start, b.span.Start) }); i >= 0 {
+				r.accesses[i].bytes += a.bytes
+			} else {
+				r.accesses = append(r.accesses, a)
+			}
+		}
+	}
+	return r
+}
+
+// codeOf returns footprint.code for a plan.
+func codeOf(p *plan.Physical) (code uint64) {
+	add := func(id catalog.ID) { code = (code ^ uint64(id)<<8 ^ uint64(p.Kind)) * 1099511628211 } // as in FNV-1a
+	visit := func(n plan.PhysNode) {
+		plan.EachPhysExpr(n, func(e expr.Expr) {
+			expr.Walk(e, func(e expr.Expr) bool {
+				if call, ok := e.(*expr.Call); ok {
+					if f, ok := call.Fn.Routine.(*catalog.Function); ok {
+						add(f.ID)
+					}
+				}
+				return true
+			})
+		})
+	}
+	eachNode(p.Root, visit)
+	for _, cte := range p.CTEs {
+		eachNode(cte.Plan, visit)
+	}
+	for i, t := range p.Tables {
+		if code != 0 || p.Uses[i] == catalog.UseWrite && len(t.Triggers) > 0 {
+			add(t.ID)
+		}
+	}
+	return code
+}
+
+// DoPlan returns the plan that stands for a DO statement. It calls unknown code, and has no result.
+func DoPlan(database catalog.ID, text string) *query.Plan {
+	h := fnv.New64a()
+	h.Write([]byte(text))
+	c := &query.Plan{Plan: &plan.Physical{Kind: plan.KindSelect, Root: &plan.PValues{}, CallsMayWrite: true}, Call: true}
+	c.Footprint.Store(&footprint{movable: true, small: true, do: true, code: h.Sum64() + uint64(database) | 1})
+	return c
+}
