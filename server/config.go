@@ -120,9 +120,8 @@ type Encryption struct {
 // Startup has the options that determine how a node treats its store at the start.
 type Startup struct {
 	// Gateway makes the node run SQL and store nothing (gatewaynode.go). It needs Join and no StoreDir.
-	Gateway bool
-	// GatewayStays keeps a gateway node in the cluster of Join while this is a standby. Otherwise the node moves to the primary.
-	GatewayStays bool
+	Gateway        bool
+	GatewayOptions GatewayOptions
 	// ClusterName names a new cluster. The node refuses an existing cluster with another name. If it is empty, any name is accepted.
 	ClusterName string
 	// Fork turns this store and the copies at Join into the new cluster ClusterName. It has no effect if the store's cluster has this name.
@@ -339,8 +338,8 @@ func (c Config) Validate() error {
 	if c.Gateway && (len(c.Join) == 0 || c.ListenAddr == noSocket) {
 		return errors.New("--gateway needs --join, and a --listen-addr that the other nodes can reach")
 	}
-	if c.GatewayStays && !c.Gateway {
-		return errors.New("--gateway-stays needs --gateway")
+	if c.GatewayOptions != (GatewayOptions{}) && !c.Gateway {
+		return errors.New("--gateway-stays and --gateway-untrusted need --gateway")
 	}
 	if c.Gateway && (c.StoreDir != "" || c.Fork) {
 		return errors.New("a gateway node stores nothing, so --gateway excludes --store and --fork")

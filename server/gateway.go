@@ -14,7 +14,6 @@ import (
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
-	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/census"
@@ -31,7 +30,6 @@ import (
 	"github.com/spanlite/spanlite/sql/job"
 	"github.com/spanlite/spanlite/sql/observe/audit"
 	"github.com/spanlite/spanlite/sql/query"
-	"github.com/spanlite/spanlite/sql/remote"
 	"github.com/spanlite/spanlite/sql/replication/slot"
 	"github.com/spanlite/spanlite/sql/schemachange"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -103,19 +101,13 @@ func openGateway(ctx context.Context, c *cluster, d *diagnosis, t *traces, audit
 		PrepareRange: c.store.PrepareRange, RangeMaxBytes: p.cfg.RangeMaxBytes, Scheduler: p.scheduler,
 		Omitted: g.omittedFromBackups, DiskFull: c.diskFull,
 	}
-	network := remote.Network{Leaseholder: c.dist.Leaseholder}
-	if p.cfg.Gateway { // agents would run its clients' statements on nodes with data
-		network.Leaseholder = func(keys.Span) (keys.NodeID, bool) { return c.identity.Node, true }
-	} else if p.sockets.listen != nil {
-		network.Exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
-	}
 	g.sql = sql.NewServer(sql.Config{
 		DB: g.db, Catalog: g.catalog, Registry: registry, Schema: g.schema, Jobs: g.jobs, Node: c.identity.Node,
 		Memory: p.memory, PostingBytes: p.cfg.SQLMemoryBytes / 16, Scans: c.net.scans, PauseStatistics: p.cfg.PauseJobs,
 		Temp: temp, TempTableBytes: p.cfg.SQLMemoryBytes / 8, MaxConnections: p.cfg.MaxConnections, Settings: p.cfg.settings(),
 		GCTTL: p.cfg.GCTTL, Cluster: g, Census: g.census, Logger: p.log, StatementLog: p.logs.loggers.Verbatim(), Audit: g.audit, Backups: &g.backups,
 		Waits: &g.tableWaits, Changefeeds: g.changefeeds(), Tracer: t.tracer, Dictionaries: dictionaries,
-		BeforeCommit: p.cfg.BeforeCommit, Network: network,
+		BeforeCommit: p.cfg.BeforeCommit, Network: c.remoteNetwork(),
 		AwaitWriters: g.schemaLocks.AwaitWriters, AwaitSerializable: g.schemaLocks.AwaitSerializable,
 		History: slot.History{History: g.standby.History(catalogDB), ID: func() uint64 {
 			id := g.standby.TimelineID()

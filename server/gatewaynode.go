@@ -11,15 +11,17 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/tick"
+	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/events"
 	"github.com/spanlite/spanlite/server/peer"
 	"github.com/spanlite/spanlite/sql"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
+	"github.com/spanlite/spanlite/sql/remote"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// This file has the membership and the limits of gateway nodes (Startup.Gateway).
+// This file has the membership, the routing and the limits of gateway nodes (Startup.Gateway).
 //
 // A gateway node is an ordinary node with an empty store in memory. So it needs no second mechanism for heartbeats, time, catalog leases or
 // locks. Each of its starts joins the cluster with a new id, and the other nodes must forget the old one:
@@ -38,6 +40,54 @@ const (
 	// allowanceMin has room for two of the largest rows.
 	allowanceMin = 32 << 20
 )
+
+// GatewayOptions has the options that only a gateway node accepts.
+type GatewayOptions struct {
+	// Stays keeps the node in the cluster of Join while this is a standby. Otherwise the node moves to the primary.
+	Stays bool
+	// Untrusted keeps all statements on the node. A statement can exhaust the memory of the node that runs it.
+	Untrusted bool
+}
+
+// remoteNetwork returns the view of the cluster by which sessions decide where their statements run.
+func (c *cluster) remoteNetwork() remote.Network {
+	cfg := &c.proc.cfg
+	if cfg.GatewayOptions.Untrusted {
+		return remote.Network{Leaseholder: func(keys.Span) (keys.NodeID, bool) { return c.identity.Node, true }}
+	}
+	network := remote.Network{Leaseholder: c.dist.Leaseholder, Replicas: c.dist.Replicas}
+	if c.proc.sockets.listen != nil {
+		network.Exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
+	}
+	if cfg.Gateway {
+		network.Readers = c.readers
+	}
+	return network
+}
+
+// readers implements remote.Network.Readers. It keeps the well nodes of this node's region. If there are none, it keeps those of the
+// leaseholder's region.
+func (c *cluster) readers(nodes []keys.NodeID, leaseholder keys.NodeID) []keys.NodeID {
+	stores := c.store.Host().Liveness()
+	nodes = slices.DeleteFunc(nodes, func(n keys.NodeID) bool {
+		rec, ok := c.registry.Node(n)
+		return !ok || rec.State != liveness.Live || stores.StoreSilent(rec.Store) || stores.Health().Verdict(rec.Store).State != health.Well
+	})
+	own, _ := c.registry.Node(c.identity.Node)
+	abroad := func(n keys.NodeID) bool {
+		rec, _ := c.registry.Node(n)
+		return rec.Locality.Region() != own.Locality.Region()
+	}
+	if slices.ContainsFunc(nodes, func(n keys.NodeID) bool { return !abroad(n) }) {
+		return slices.DeleteFunc(nodes, abroad)
+	}
+	// Localities do not show which of two other regions is nearer. So only the region of the leaseholder is known to be as near.
+	holder, known := c.registry.Node(leaseholder)
+	return slices.DeleteFunc(nodes, func(n keys.NodeID) bool {
+		rec, _ := c.registry.Node(n)
+		return !known || rec.Locality.Region() != holder.Locality.Region()
+	})
+}
 
 // leave ends the membership of a gateway node that has no sessions any more. After a failure, the others wait for gatewaySilenceMax.
 func (a *admin) leave() {

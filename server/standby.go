@@ -19,7 +19,7 @@ import (
 func (g *gateway) openStandby(ctx context.Context, wire *pgwire.Server) (*standby.Node, error) {
 	p, c := g.proc, g.cluster
 	var move func([]string)
-	if p.cfg.Gateway && !p.cfg.GatewayStays {
+	if p.cfg.Gateway && !p.cfg.GatewayOptions.Stays {
 		move = func(addrs []string) {
 			p.log.Info("the other cluster is the primary, so this gateway node ends its sessions and joins that cluster", "join", addrs)
 			p.end(&moveError{addrs})

@@ -74,7 +74,7 @@ func TestGatewayNodeContainsAttacks(t *testing.T) {
 	gateway.store, gateway.join = "", data.listen
 	gateway.start()
 	gateway.awaitSQL(time.Minute)
-	require.Empty(t, answer(data.libpqURL(), "CREATE USER u; GRANT CREATE ON SCHEMA public TO u"))
+	require.Empty(t, answer(data.libpqURL(), "CREATE USER u; ALTER ROLE u SET spanlite.untrusted = on; GRANT CREATE ON SCHEMA public TO u"))
 	url := strings.Replace(gateway.libpqURL(), "root@", "u@", 1)
 	require.Empty(t, answer(url, `CREATE TABLE wide (a int PRIMARY KEY, c text STORAGE PLAIN); INSERT INTO wide VALUES (1, repeat('x', 8000000));
 		CREATE TABLE added AS SELECT generate_series(1, 2100) a;

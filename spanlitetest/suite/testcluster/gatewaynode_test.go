@@ -1,14 +1,18 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
 
@@ -22,7 +26,12 @@ const gatewayNode = 4
 
 // withGatewayNode returns three nodes with data and a gateway node, and a session on the latter.
 func withGatewayNode(t *testing.T, opts cluster.Options) (*cluster.Cluster, *Session) {
-	opts.Nodes, opts.Config = gatewayNode, func(node int, cfg *server.Config) { cfg.Gateway = node == gatewayNode }
+	more := opts.Config
+	opts.Nodes, opts.Config = gatewayNode, func(node int, cfg *server.Config) {
+		if cfg.Gateway = node == gatewayNode; more != nil {
+			more(node, cfg)
+		}
+	}
 	c := cluster.New(t, opts)
 	return c, connect(t, c, gatewayNode)
 }
@@ -130,10 +139,72 @@ func TestRemovedGatewayNode(t *testing.T) {
 	})
 }
 
-// TestGatewayNodeKeepsItsWork checks which expressions reach the other nodes.
-func TestGatewayNodeKeepsItsWork(t *testing.T) {
+// TestGatewayNodeSpreadsReads checks that sessions read on different replicas, but write on the leaseholder.
+func TestGatewayNodeSpreadsReads(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c, s := withGatewayNode(t, cluster.Options{})
+		exec(t, s, `CREATE TABLE t (id int PRIMARY KEY, n int); INSERT INTO t VALUES (1, 0), (2, 0);
+			CREATE FUNCTION total() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT sum(n) FROM t); END'`)
+		replicated(t, c, 1)
+		moveLease(t, c, splitBefore(t, c, "t"), 2)
+		exec(t, s, "SET spanlite.remote_execution = off; TABLE t; RESET spanlite.remote_execution; SELECT total()")
+		readers := func(text string) []string {
+			nodes := map[string]bool{}
+			for range 6 {
+				s := connect(t, c, gatewayNode)
+				first := runsOn(t, s, text)
+				nodes[first] = true
+				for range 3 {
+					require.Equal(t, first, runsOn(t, s, text), "a session keeps its replica")
+				}
+				require.Equal(t, "n2", runsOn(t, s, "UPDATE t SET n = n + 1"))
+				require.Equal(t, exec(t, connect(t, c, 2), text), exec(t, s, text))
+				exec(t, s, "BEGIN; UPDATE t SET n = n + 1")
+				require.Equal(t, "n2", runsOn(t, s, "SELECT sum(n) FROM t"))
+				exec(t, s, "ROLLBACK")
+			}
+			return slices.Sorted(maps.Keys(nodes))
+		}
+		require.Equal(t, []string{"n1", "n2", "n3"}, readers("SELECT sum(n) FROM t"))
+		require.Equal(t, []string{"n1", "n2", "n3"}, readers("SELECT total()"))
+		require.Equal(t, []string{"", "n1", "n3"}, readers("SELECT n FROM t WHERE id = 1"), "the leaseholder needs no agent for one row")
+		c.Kill(3)
+		time.Sleep(5 * time.Second)
+		require.Equal(t, []string{"n1", "n2"}, readers("SELECT sum(n) FROM t"))
+	})
+}
+
+// TestUntrustedRoleStaysOnGatewayNode checks that a role cannot get rid of its mark.
+func TestUntrustedRoleStaysOnGatewayNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := withGatewayNode(t, cluster.Options{})
+		exec(t, s, "CREATE TABLE t AS SELECT 0 n; CREATE USER eve; GRANT ALL ON t TO eve; ALTER ROLE eve SET spanlite.untrusted = on; TABLE t")
+		require.NotEmpty(t, runsOn(t, s, "UPDATE t SET n = 1"))
+		login := func() *Session {
+			cfg := ConnConfig(c, gatewayNode, "defaultdb")
+			cfg.User = "eve"
+			conn, err := pgconn.ConnectConfig(t.Context(), cfg)
+			require.NoError(t, err)
+			t.Cleanup(func() { _ = conn.Close(context.Background()) })
+			return &Session{conn}
+		}
+		eve := login()
+		for _, text := range []string{"SET spanlite.untrusted = off", "RESET spanlite.untrusted", "ALTER ROLE eve RESET spanlite.untrusted"} {
+			_, err := eve.Exec(t.Context(), text)
+			require.Equal(t, "42501", SQLState(err), text)
+		}
+		for _, text := range []string{"ALTER ROLE eve RESET ALL", "RESET ALL", "DISCARD ALL", "SET spanlite.remote_execution = always"} {
+			exec(t, eve, text)
+			require.Empty(t, runsOn(t, eve, "UPDATE t SET n = 1"), text)
+		}
+		require.Empty(t, runsOn(t, login(), "UPDATE t SET n = 1"))
+	})
+}
+
+// TestGatewayNodeKeepsItsWork checks which expressions of an untrusted gateway node reach the other nodes.
+func TestGatewayNodeKeepsItsWork(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := withGatewayNode(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.GatewayOptions.Untrusted = cfg.Gateway }})
 		exec(t, s, `CREATE TABLE t (id int PRIMARY KEY, name varchar(20), price numeric(10, 2), free numeric, at timestamp, doc jsonb);
 			INSERT INTO t SELECT g, 'n' || g % 3, g, g, '2020-01-01', '{}' FROM generate_series(1, 3000) g; ANALYZE t;
 			ALTER TABLE t ADD short text DEFAULT 'x', ADD long text DEFAULT repeat('x', 2000)`)

@@ -78,7 +78,7 @@ func newStandbySite(t *testing.T, seed uint64, nodes int, port string) *standbyS
 			for i, addr := range cfg.Join {
 				cfg.Join[i] = strings.Replace(addr, server.DefaultListenPort, port, 1)
 			}
-			cfg.GatewayStays, cfg.HTTPAddr = cfg.Gateway && !s.gatewayMoves.Load(), cluster.HostName(node)+":7480"
+			cfg.GatewayOptions.Stays, cfg.HTTPAddr = cfg.Gateway && !s.gatewayMoves.Load(), cluster.HostName(node)+":7480"
 			if err := s.moved.Load(); err != nil && cfg.Gateway {
 				*cfg = cfg.AfterRestart(*err)
 			}
