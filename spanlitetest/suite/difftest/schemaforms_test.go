@@ -27,6 +27,8 @@ const (
 	userRelations = "select relname from pg_class where relnamespace = 'public'::regnamespace and relname <> 'log' and relkind in "
 	userColumns   = "select attname from pg_attribute where attrelid = $1 and attnum > 0 and not attisdropped"
 	withFamily    = "with recursive family (id) as (select $1::oid union select inhrelid from pg_inherits join family on inhparent = id) "
+	// Spanlite has no copies of a foreign key for the referenced partitions (docs/compatibility.md).
+	userConstraints = "select conname from pg_constraint c where conrelid = $1 and not exists (select from pg_constraint p where p.oid = c.conparentid and p.conrelid = c.conrelid)"
 	// For a new type or expression, PostgreSQL drops the partitions' copies of indexes and keys, and creates others. It thereby loses
 	// their names, comments and replica identities, and fails if a generated name belongs to another index. Spanlite keeps the copies.
 	redefinable = userColumns + " and attname not in (select c.attname from pg_partition_tree($1) join pg_attribute c on c.attrelid = relid " +
@@ -55,8 +57,11 @@ var schemaNames = map[string]string{
 	// PostgreSQL's SET NOT NULL omits the validation of a NOT VALID constraint that the table inherits, or that a descendant has.
 	"validated": userColumns + " and attname not in (" + withFamily + "select c.attname from family join pg_constraint on conrelid = id " +
 		"join pg_attribute c on c.attrelid = id and conkey = array[c.attnum] where contype = 'n' and not convalidated and (id <> $1 or not conislocal))",
-	// Spanlite has no copies of a foreign key for the referenced partitions (docs/compatibility.md).
-	"constraint": "select conname from pg_constraint c where conrelid = $1 and not exists (select from pg_constraint p where p.oid = c.conparentid and p.conrelid = c.conrelid)",
+	// ALTER CONSTRAINT ... INHERIT has the same fault.
+	"inheritable": userConstraints + " and not (contype = 'n' and connoinherit and exists (" + withFamily + "select from family join pg_constraint k on k.conrelid = id " +
+		"where id <> $1 and k.contype = 'n' and not k.convalidated and (select attname from pg_attribute where (attrelid, attnum) = (id, k.conkey[1])) = " +
+		"(select attname from pg_attribute where (attrelid, attnum) = (c.conrelid, c.conkey[1]))))",
+	"constraint": userConstraints,
 	"trigger":    "select tgname from pg_trigger where tgrelid = $1 and not tgisinternal",
 	"policy":     "select polname from pg_policy where polrelid = $1",
 }
@@ -88,7 +93,7 @@ var schemaGrammar = map[string][]string{
 		"add {|constraint <new> }foreign key (<int>) references <tables> (id){| on delete cascade| on delete set null on update cascade}{|| not valid| initially deferred| not enforced}",
 		"drop constraint <constraint>{|| cascade}",
 		"validate constraint <constraint>",
-		"alter constraint <constraint> {deferrable|not deferrable|enforced|not enforced|inherit|no inherit}",
+		"alter constraint {<constraint> deferrable|<constraint> not deferrable|<constraint> enforced|<constraint> not enforced|<inheritable> inherit|<constraint> no inherit}",
 		"{{enable|disable|force} row level security|{enable|disable} trigger {user|<trigger>}|enable always trigger <trigger>|replica identity {full|default|using index <index>}|cluster on <index>|add unique using index <index>}",
 	},
 	"type":      {"int", "bigint", "bigint", "smallint", "numeric", "numeric(8, 1)", "positive", "text", "varchar(20)"},
