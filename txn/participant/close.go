@@ -11,7 +11,7 @@ func (e *evaluation) closeSpan(o *kv.Op) error {
 	o.TS = e.req.ReadTS
 	// A SERIALIZABLE transaction may fail if its commit moves. So stay below those that are known to write here.
 	if oldest := e.p.locks.OldestSerializable(o.Span()); oldest <= o.TS {
-		o.TS = oldest.Prev()
+		o.TS = max(oldest, 1).Prev() // the snapshot is zero if the lock has come from an earlier lease
 	}
 	if !invariant.Mutated(invariant.ForgetClosed) {
 		e.req.Cache.AddSpan(o.Key, o.EndKey, o.TS, kv.TxnID{})
