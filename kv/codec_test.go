@@ -195,7 +195,7 @@ func TestErrorRoundTrip(t *testing.T) {
 // reflection.
 func TestEveryFieldIsEncoded(t *testing.T) {
 	opResults := map[string]bool{"Found": true, "Exists": true, "Withheld": true, "Result": true, "Rows": true, "Resume": true, "Record": true, "Filter": true}
-	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "TraceSpan": true, "Nearby": true, "Parts": true, "Observations": true} // not sent over the network
+	local := map[string]bool{"AnyOrder": true, "Rest": true, "Trace": true, "TraceSpan": true, "Nearby": true, "LocalReplica": true, "Parts": true, "Observations": true} // not sent over the network
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[Op]()) {
 		if f.Anonymous || opResults[f.Name] || local[f.Name] || f.Name == "Kind" {
 			continue

@@ -34,7 +34,8 @@ func (t *Txn) Fork(at Snapshot, start, end []byte) Fork {
 		return nil
 	}
 	f := t.db.pool.Get().(*Txn)
-	f.opts = Options{ReadOnly: true, AsOf: t.opts.AsOf, AnyReplica: t.anyReplica(), LocalReplica: t.localReplica()}
+	f.opts = Options{ReadOnly: true, AsOf: t.opts.AsOf}
+	f.opts.AnyReplica, f.opts.LocalReplica = t.followers()
 	f.meta = t.meta
 	f.meta.Anchor, f.meta.IgnoredSeqs, f.meta.Siblings = slices.Clone(t.meta.Anchor), slices.Clone(t.meta.IgnoredSeqs), nil
 	f.snapshot.observed.Reset(t.snapshot.observed.Own())
@@ -69,13 +70,10 @@ func (f fork) Discard() {
 	f.t.Close()
 }
 
-// Local reports whether this node is probably the leaseholder of all keys in [start, end).
-func (t *Txn) Local(start, end []byte) bool { return t.local(start, end, false) }
-
-// ReadsLocally reports whether plain reads of [start, end) will probably run on this node's processors, as the leaseholder or under a read lease.
-func (t *Txn) ReadsLocally(start, end []byte) bool { return t.local(start, end, t.localReplica()) }
-
-func (t *Txn) local(start, end []byte, reads bool) bool {
+// Local reports whether this node is probably the leaseholder of all keys in [start, end). With reads, it reports whether plain reads of
+// the keys will probably run on this node's processors, for which a read lease is enough.
+func (t *Txn) Local(start, end []byte, reads bool) bool {
 	s, ok := t.db.cfg.Sender.(kv.Locator)
-	return t.IsTemporary(start) || ok && s.Local(start, end, reads)
+	_, leased := t.followers()
+	return t.IsTemporary(start) || ok && s.Local(start, end, reads && leased)
 }

@@ -154,13 +154,14 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 		*m = r.meta()
 	}
 	b.Txn, b.Observed = m, 0
+	nearest, leased := t.followers()
 	if own := r.at.own; own != nil {
 		b.Observations, b.Fresh = &own.observed, plain && !own.used
 	} else {
-		b.AnyReplica = plain && t.anyReplica() && m.UncertaintyLimit <= m.ReadTS
+		b.AnyReplica = plain && nearest && m.UncertaintyLimit <= m.ReadTS
 		b.Fresh = plain && t.snapshot.binding != fixed && !t.snapshot.stale && t.opts.AsOf.IsZero()
 	}
-	b.LocalReplica = plain && !b.AnyReplica && t.localReplica()
+	b.LocalReplica = plain && leased && !b.AnyReplica
 	err := t.db.cfg.Sender.Send(ctx, b)
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
 	if err == nil && !plain {
@@ -174,11 +175,11 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 	return err
 }
 
-// anyReplica reports whether followers may serve the reads at the transaction's snapshot.
-func (t *Txn) anyReplica() bool { return (t.snapshot.stale || t.opts.AnyReplica) && t.stored.empty() }
-
-// localReplica reports whether a read lease of this node may serve the transaction's plain reads.
-func (t *Txn) localReplica() bool { return t.opts.LocalReplica && t.stored.empty() }
+// followers reports which followers may serve plain reads: the nearest one at the transaction's snapshot, and that of this node under a read
+// lease. Neither would see the stored writes of the transaction in time.
+func (t *Txn) followers() (nearest, leased bool) {
+	return (t.snapshot.stale || t.opts.AnyReplica) && t.stored.empty(), t.opts.LocalReplica && t.stored.empty()
+}
 
 // move moves a snapshot forward that has no recorded reads.
 func (r *reading) move(ts hlc.Timestamp) {

@@ -43,17 +43,15 @@ type Sequences interface {
 // PostgreSQL's snapshots never see a later commit.
 const nearWaitMax = 10 * time.Millisecond
 
-// skipHeldWrites moves a new snapshot above READ COMMITTED back by hlc.Hold. The writes of this last moment are still hidden, so the
+// skipHeldWrites moves a new snapshot above READ COMMITTED back by hlc.CommitWait. The writes of this last moment are still hidden, so the
 // snapshot need not have them. floor is the commit timestamp from before the snapshot.
-func (t *Txn) skipHeldWrites(floor hlc.Timestamp) {
-	m := &t.meta
-	if m.Isolation == kv.ReadCommitted || !t.opts.ForClient || m.UncertaintyLimit == hlc.Max || t.db.cfg.Clock.Alone() {
+func (db *DB) skipHeldWrites(m *kv.TxnMeta, opts *Options, floor hlc.Timestamp) {
+	if m.Isolation == kv.ReadCommitted || !opts.ForClient || m.UncertaintyLimit == hlc.Max || db.cfg.Clock.Alone() {
 		return
 	}
-	m.UncertaintyLimit = m.UncertaintyLimit.Add(-hlc.Hold)
+	m.UncertaintyLimit = m.UncertaintyLimit.Add(-hlc.CommitWait)
 	m.ReadTS = min(m.ReadTS, m.UncertaintyLimit)
 	m.WriteTS = max(floor, m.ReadTS)
-	t.snapshot.observed.Reset(m.ReadTS)
 }
 
 // hold does the work of ForStatements.

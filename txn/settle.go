@@ -41,7 +41,7 @@ func (t *Txn) StepStatement() bool {
 	}
 	floor := t.meta.WriteTS
 	t.beginTimestamp(t.db.cfg.Clock.Now())
-	t.skipHeldWrites(floor)
+	t.db.skipHeldWrites(&t.meta, &t.opts, floor)
 	return true
 }
 
@@ -121,7 +121,8 @@ func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
 // settleActive ends the uncertainty of the active snapshot, and keeps later commits out of it if that is cheap.
 func (t *Txn) settleActive(ctx context.Context) error {
 	t.snapshot.noLongerDue()
-	if t.meta.UncertaintyLimit <= t.meta.ReadTS {
+	// Above READ COMMITTED, a new snapshot may have no uncertainty and still be too recent for other clocks (skipHeldWrites).
+	if t.meta.UncertaintyLimit <= t.meta.ReadTS && (t.meta.Isolation == kv.ReadCommitted || t.snapshot.stale || !t.opts.AsOf.IsZero()) {
 		return nil
 	}
 	return t.awaitClocks(ctx, nearWaitMax)

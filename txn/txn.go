@@ -143,7 +143,7 @@ func (db *DB) Begin(opts Options) *Txn {
 		db.cfg.Clock.NoteClient()
 	}
 	if t.setReadTS(now); opts.AsOf.IsZero() {
-		t.skipHeldWrites(0)
+		db.skipHeldWrites(&t.meta, &t.opts, 0)
 		t.meta.StartTS = t.meta.ReadTS
 	} else {
 		t.SetAsOf(now)

@@ -161,6 +161,10 @@ func (r *request) probe(ctx context.Context, probes ...*probe) error {
 
 // Local implements kv.Locator.
 func (s *Sender) Local(start, end keys.Key, reads bool) bool {
+	if table, _, ok := keys.DecodeTable(start); reads && ok && table >= keys.FirstUserTable {
+		br := s.Find(table)
+		reads = br == nil || br.top() == nil // send keeps the reads of a branch from followers
+	}
 	next, ok := s.Next.(kv.Locator)
 	return ok && next.Local(start, end, reads)
 }

@@ -121,10 +121,10 @@ func (c *Clock) Latest(now Timestamp) Timestamp {
 	return max(now, latest)
 }
 
-// Hold is the time for which a leaseholder hides a write after its timestamp, unless the node is alone. No client learns of the write
+// CommitWait is the time for which a leaseholder hides a write after its timestamp, unless the node is alone. No client learns of the write
 // before, so a snapshot that is this much older than Latest still has all commits that have ended. Within one site, such a snapshot is
 // already in the past of all nodes, and need not wait for their clocks. Most writes take this long anyway, for their replication.
-const Hold = time.Millisecond
+const CommitWait = time.Millisecond
 
 // NoteClient says that a client's transaction depends on the width of the interval. TakeClients reports whether that has happened since
 // its last call. Package timesync then keeps the interval narrow.

@@ -43,8 +43,8 @@ const (
 	SickKeepsLeases Mutation = "sick-keeps-leases"
 	// SkipSnapshotWait lets REPEATABLE READ begin before the clocks of the other nodes have passed its snapshot.
 	SkipSnapshotWait Mutation = "skip-snapshot-wait"
-	// SkipHold shows and acknowledges a write before hlc.Hold has passed.
-	SkipHold Mutation = "skip-hold"
+	// SkipCommitWait shows and acknowledges a write before hlc.CommitWait has passed.
+	SkipCommitWait Mutation = "skip-commit-wait"
 	// ForgetClosed lets writes ignore the timestamps that the leaseholder has closed (I15).
 	ForgetClosed Mutation = "forget-closed"
 	// IgnoreClosed lets a follower serve reads above its closed timestamp (I15).
@@ -112,7 +112,7 @@ var Mutations = []Mutation{
 	TrustReceipts,
 	SkipRefresh, SkipTimestampCache, ForgetReads, EternalLease, WholeLease, IgnoreTerm, ForgetLocks, SkipSync, EarlyAck, IgnoreIntents, IgnoreUncertainty,
 	ForgetClosed, IgnoreClosed, ForgetReplicas, TrustLocks, StaleRows, StaleGaps, PassCommits, IgnoreUndecided, TrustStores,
-	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots, SkipHold,
+	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots, SkipCommitWait,
 	SkipRecall, ForgetFollowerReads, IgnoreSilentHolders, EndRecallsEarly, GrantBesideWrites, KeepReadLeases, ForgetReadLeases,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
 	TidyVoidVersions,

@@ -18,7 +18,8 @@ import (
 //	offset size
 //	0      1     version, 1
 //	1      1     kind
-//	2      2     zero
+//	2      1     1 if a one-phase commit also resolves intents
+//	3      1     zero
 //	4      4     n, length of the trigger
 //	8      8     term of the lease under which it was evaluated (I9)
 //	16     8     m, length of the changes of spills
@@ -80,6 +81,8 @@ type command struct {
 	stats   Stats
 	trigger []byte
 	writes  []byte
+	// resolves is Request.Resolves.
+	resolves bool
 	// spills shares no memory with the entry.
 	spills []mvcc.SpillChange
 	// changes is the membership change of a members command. It is not encoded.
@@ -93,6 +96,9 @@ type command struct {
 func (c *command) encode(dst []byte) []byte {
 	var h [commandHeaderLen - mvcc.StatsLen]byte
 	h[0], h[1] = commandVersion, byte(c.kind)
+	if c.resolves {
+		h[2] = 1
+	}
 	var spills kv.Coder
 	if len(c.spills) > 0 {
 		mvcc.CodeSpillChanges(&spills, &c.spills)
@@ -115,10 +121,10 @@ func (c *command) decode(b []byte) error {
 	if b[0] != commandVersion {
 		return fmt.Errorf("command has the unknown version %d", b[0])
 	}
-	if b[2] != 0 || b[3] != 0 {
+	if b[2] > 1 || b[3] != 0 {
 		return fmt.Errorf("command has the unknown flags %x", b[2:4])
 	}
-	c.kind = commandKind(b[1])
+	c.kind, c.resolves = commandKind(b[1]), b[2] == 1
 	if c.kind == 0 || c.kind >= cmdEnd {
 		return fmt.Errorf("command has the unknown kind %d", b[1])
 	}

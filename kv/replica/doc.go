@@ -9,7 +9,7 @@
 //	  write:  recall its keys from the holders of read leases
 //	  Participant.Evaluate   results and physical writes; may ask to wait, too
 //	  read:   enter its timestamp in the timestamp cache; done
-//	  write:  command -> Group.Propose -> applied here; hlc.Hold has passed
+//	  write:  command -> Group.Propose -> applied here; hlc.CommitWait has passed
 //	  Participant.Finish     release the locks of ended transactions
 //	  release the latches
 //

@@ -76,8 +76,8 @@ type followedTable struct {
 	// stale says that the replica has served reads of the past as the leaseholder.
 	stale bool
 
-	// Since the time counted, clients have wanted to read the table wanted times, and served of these reads have succeeded. recalls is the
-	// number of writes meanwhile.
+	// These are statistics since the time in counted. wanted is the number of attempted reads, served that of local reads, and recalls that
+	// of writes.
 	counted                 hlc.Timestamp
 	wanted, served, recalls int
 	// The replica has last asked for a lease at the time asked. It asks for none before pausedUntil. pause is the length of the last pause.
@@ -167,7 +167,7 @@ func (r *Replica) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool,
 		}
 	}
 	observed := b.Observed
-	if served, err = r.tryRead(ctx, b, true); err == errReordered {
+	if served, err = r.tryRead(ctx, b, true); err == errRewritten {
 		served, err = r.tryRead(ctx, b, false)
 	}
 	if !served {
@@ -178,14 +178,14 @@ func (r *Replica) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool,
 	return served, err
 }
 
-// errReordered says that a read of the row cache has overlapped with a command that did more than add new versions.
-var errReordered = errors.New("replica: the read needs a snapshot of the engine")
+// errRewritten says that a read of the row cache has overlapped with a command that did more than add new versions.
+var errRewritten = errors.New("replica: the read needs a snapshot of the engine")
 
 // tryRead is one attempt of ReadAsFollower. It has no latches, so the replica may apply commands meanwhile. A command that only adds versions
 // does no harm, because they are above the read. But the row cache changes key by key, so a read could miss both an intent and the
-// version that replaces it. If cached is set and such a command overlaps, the error is errReordered.
+// version that replaces it. If cached is set and such a command overlaps, the error is errRewritten.
 func (r *Replica) tryRead(ctx context.Context, b *kv.Batch, cached bool) (served bool, err error) {
-	shape, reordered := r.shape.Load(), r.reordered.Load()
+	shape, lastRewrite := r.shape.Load(), r.lastRewrite.Load()
 	if r.checkBounds(b) != nil {
 		return false, nil
 	}
@@ -197,16 +197,16 @@ func (r *Replica) tryRead(ctx context.Context, b *kv.Batch, cached bool) (served
 	}
 	if !ok {
 		return false, nil
-	} else if cached && reordered > uint64(applied) {
-		return false, errReordered
+	} else if cached && lastRewrite > uint64(applied) {
+		return false, errRewritten
 	}
 	err = r.evaluate(ctx, req)
 	// The leaseholder must answer if the read has met an intent, or if data may have been removed before the read saw it.
 	_, met := errors.AsType[*kv.IntentError](err)
 	switch {
-	case cached && r.reordered.Load() != reordered:
-		r.p.Finish(req, errReordered)
-		return false, errReordered
+	case cached && r.lastRewrite.Load() != lastRewrite:
+		r.p.Finish(req, errRewritten)
+		return false, errRewritten
 	case met || shape%2 != 0 || r.shape.Load() != shape || r.refuse.Load() != nil || req.ReadTS <= r.GCThreshold():
 		r.p.Finish(req, errNotServed)
 		return false, nil
@@ -265,8 +265,8 @@ func (r *Replica) admitRead(req *Request, cached bool) (applied raftgroup.Index,
 	if !cached {
 		req.snapshot = r.cfg.Engine.NewSnapshot()
 	}
-	// The messages that have brought the applied writes have moved the clock. So no commit that has ended is above it, and the uncertainty
-	// ends here. An earlier observation of this clock proves nothing, because a follower learns of a commit late.
+	// The messages of Raft advance this clock, so it is above all applied writes, and later values are not uncertain. An older reading of the
+	// clock would not do: a write may have been acknowledged before it arrived here.
 	b.Observed = clock.Peek()
 	if leased {
 		f.noteReadsLocked(b.Ops, max(req.ReadTS, min(limit, b.Observed)))
@@ -408,7 +408,7 @@ func (r *Replica) acceptLeaseLocked(t *followedTable, unit uint32, o *kv.Op) boo
 	if err != nil || r.followLocked(s) != nil || s.issued < f.revoked {
 		return false
 	}
-	// A lease that still waits for its index keeps it. Otherwise a follower that lags could wait for a new index forever.
+	// Do not replace a pending lease. Each renewal has a higher index, so a lagging follower would never reach one.
 	applied, _ := r.AppliedIndex()
 	if f.tableLocked(unit, applied); !t.next.leased {
 		t.next = promise{span: o.Span(), ts: o.TS, index: s.index, leased: true}
@@ -430,7 +430,7 @@ func (r *Replica) followLocked(s recallState) error {
 	case s.epoch == f.epoch:
 	case !r.cfg.Clock.Synchronized():
 		return errUnknownHistory
-	default: // an earlier process or replica may have had leases of this grantor, so all keys count as read
+	default: // the leaseholder is new, or this replica has restarted and forgotten its reads; so each key counts as read just now
 		f.dropLeasesLocked()
 		f.epoch, f.revoked, f.reads, f.blocks = s.epoch, 0, tscache.New(r.cfg.Clock.Now()), nil
 	}
@@ -523,12 +523,13 @@ func (r *Replica) closeBeforeTransfer(ctx context.Context) {
 	f := &r.follower
 	f.mu.Lock()
 	known := maps.Clone(f.tables)
+	maps.DeleteFunc(known, func(_ uint32, t *followedTable) bool { return !t.stale })
 	f.mu.Unlock()
 	d := r.desc.Load()
 	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin), Wait: kv.WaitError}}
 	var tables []*followedTable
 	for _, table := range slices.Sorted(maps.Keys(known)) {
-		if span, ok := unitSpan(d, table); ok && known[table].stale {
+		if span, ok := unitSpan(d, table); ok {
 			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpClose, Key: span.Start, EndKey: span.End})
 			tables = append(tables, known[table])
 		}

@@ -30,7 +30,6 @@ type lostCommand struct {
 func (l lostCommand) release(r *Replica) {
 	r.release(l.guard)
 	l.early.end()
-	l.recall.end()
 }
 
 // propose proposes the request's writes and waits until this replica has applied them. A proposed command cannot be cancelled. So
@@ -45,7 +44,7 @@ func (r *Replica) propose(ctx context.Context, req *Request) error {
 		p.part = req
 	}
 	p.proposal.Company, p.proposal.Routine = req.Batch.Parts, true
-	c := command{kind: cmdWrite, stats: req.Stats, spills: req.SpillChanges, writes: req.writes.Repr()}
+	c := command{kind: cmdWrite, stats: req.Stats, spills: req.SpillChanges, writes: req.writes.Repr(), resolves: req.Resolves}
 	if len(req.Outcomes) > 0 {
 		req.trigger = appendOutcomes(req.trigger[:0], req.Outcomes)
 		c.trigger = req.trigger
@@ -187,6 +186,7 @@ func (r *Replica) addLost(c lostCommand) {
 	r.mu.Unlock()
 	if applied {
 		c.release(r)
+		c.recall.end()
 	} else if f := r.refuse.Load(); f != nil && !isFrozenError(f.err) {
 		// The replica was shut before the command was recorded. The requests that wait for its latches will be refused.
 		r.releaseLostBefore(forever)
@@ -199,11 +199,14 @@ func (r *Replica) addLost(c lostCommand) {
 // releaseLost is called when a command has been applied and no proposer waits for it. If the command is in mu.lost, releaseLost releases
 // its latches. Otherwise, it remembers the command in mu.orphans.
 func (r *Replica) releaseLost(id uint64) {
+	var ended recall
+	defer func() { ended.end() }() // grantor.mu comes before Replica.mu
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i := range r.mu.lost {
 		if r.mu.lost[i].id == id {
 			r.mu.lost[i].release(r)
+			ended = r.mu.lost[i].recall
 			r.mu.lost = append(r.mu.lost[:i], r.mu.lost[i+1:]...)
 			r.lostCount.Store(int32(len(r.mu.lost)))
 			return
@@ -214,7 +217,7 @@ func (r *Replica) releaseLost(id uint64) {
 }
 
 // releaseLostBefore releases the latches of lost commands from earlier terms. Each of them is either applied before this replica can
-// have a lease again, or never.
+// have a lease again, or never. Their recalls never end, because the next leaseholder may still commit them.
 func (r *Replica) releaseLostBefore(term raftgroup.Term) {
 	if r.lostCount.Load() == 0 {
 		return

@@ -27,14 +27,16 @@ import (
 // holder stops serving these keys, and reports when it has read them last.
 
 const (
-	// readLeaseTime is the duration of a read lease, and thus the longest wait of a write for a holder that has died. It is shorter than the
-	// rest of any healthy range lease, so a successor that waits for the end of the range lease has no read leases to wait for.
+	// readLeaseTime is the duration of a read lease, and thus the longest wait of a write for a holder that has died. A healthy range
+	// lease always has more time left than this. So after a crash, all read leases expire before a successor takes over.
 	readLeaseTime = 600 * time.Millisecond
 	// readLeaseMin is the shortest time that is granted. If the stored bound is nearer, the leaseholder extends it.
 	readLeaseMin = readLeaseTime * 3 / 4
 	// refusalTime is the time for which a node gets no read leases after it has delayed a write. A link that works in only one direction
 	// would otherwise delay writes again and again.
 	refusalTime = 10 * time.Second
+	// overdue is the wait for an answer after which a holder gets no renewals. They would prolong the wait.
+	overdue = 100 * time.Millisecond
 	// recallSpansMax is the number of spans in a recall above which a single span covers all of them.
 	recallSpansMax = 64
 )
@@ -76,10 +78,11 @@ type grantor struct {
 	// active is false if writes have nothing to do: there is no read lease, and none is inherited.
 	active atomic.Bool
 
+	// mu comes before Replica.mu.
 	mu sync.Mutex
 	// inherited is the time until which followers may have read leases of an earlier grantor, or zero.
 	inherited hlc.Timestamp
-	// bound is at most the bound in the range's state. No read lease lasts longer. revocations counts the times that it was withdrawn.
+	// bound is the latest expiry that a grant may have. It never exceeds the replicated value. revocations counts how often revoke has reset it.
 	bound       hlc.Timestamp
 	revocations int
 	// proposed is the last bound that the grantor has proposed. No lease expires before nextExpiry.
@@ -96,6 +99,9 @@ type holder struct {
 	leases map[uint32]*readLease // by leaseUnit
 	// refusedUntil is in the future if the node has failed to answer a recall. Writes then wait for its leases to expire.
 	refusedUntil hlc.Timestamp
+	// awaited is the number of recalls that are under way. None of them has been answered since the time awaitedSince.
+	awaited      int
+	awaitedSince hlc.Timestamp
 }
 
 // readLease lets its holder serve reads of span up to the timestamp until. The grantor recalls keys from the moment that it creates
@@ -176,7 +182,7 @@ func (g *grantor) register(node keys.NodeID, unit uint32, span keys.Span, epoch 
 	}
 	l = h.leases[unit]
 	switch {
-	case now <= h.refusedUntil, l != nil && !(bytes.Equal(l.span.Start, span.Start) && bytes.Equal(l.span.End, span.End)):
+	case now <= h.refusedUntil, h.awaited > 0 && now.Sub(h.awaitedSince) > overdue, l != nil && !(bytes.Equal(l.span.Start, span.Start) && bytes.Equal(l.span.End, span.End)):
 		return nil, nil, false
 	case l == nil:
 		l = &readLease{span: keys.Span{Start: keys.Clone(span.Start), End: keys.Clone(span.End)}}
@@ -227,8 +233,8 @@ func (r *Replica) boundCommand(bound hlc.Timestamp) *command {
 	return &command{kind: cmdWrite, writes: bytes.Clone(b.Repr())}
 }
 
-// stateLocked returns the state for a message. A failed joint commit has ended its recall, but its versions may still be removed. So done
-// stands still while there are doubts.
+// stateLocked returns the state for a message. A failed joint commit may leave versions that are removed later. So done does not
+// advance until all such commits are resolved.
 func (g *grantor) stateLocked() recallState {
 	if g.r.doubts.list.Load() == nil {
 		if g.done = g.issued; len(g.open) > 0 && !invariant.Mutated(invariant.EndRecallsEarly) {
@@ -295,9 +301,8 @@ func needsRecall(o *kv.Op) bool {
 
 // recallWrites recalls the keys that a request is about to write. The request must hold its latches. Afterwards, the timestamp cache has
 // all reads of these keys, and no follower serves them before it has applied the writes.
-func (r *Replica) recallWrites(ctx context.Context, req *Request) error {
-	g := r.grantor.Load()
-	if g == nil || !g.active.Load() || invariant.Mutated(invariant.SkipRecall) ||
+func (g *grantor) recallWrites(ctx context.Context, req *Request) error {
+	if !g.active.Load() || invariant.Mutated(invariant.SkipRecall) ||
 		!slices.ContainsFunc(req.Batch.Ops, func(o kv.Op) bool { return needsRecall(&o) }) {
 		return nil
 	}
@@ -388,6 +393,9 @@ func (g *grantor) addressLocked(messages []*message, from hlc.Timestamp) {
 	for _, m := range messages {
 		m.batch.RangeID, m.batch.Now, m.silent = g.r.cfg.RangeID, now, now <= m.to.refusedUntil
 		m.batch.Ops[0].Value, m.batch.Ops[0].RefreshFrom = state, from
+		if m.to.awaited++; m.to.awaited == 1 {
+			m.to.awaitedSince = now
+		}
 		if m.until == 0 { // the grant may be on its way
 			m.until = now.Add(readLeaseTime)
 		}
@@ -407,6 +415,11 @@ func (g *grantor) deliver(ctx context.Context, messages []*message) error {
 			bounded, cancel := context.WithTimeout(ctx, patience)
 			defer cancel()
 			m.silent = g.r.cfg.Hooks.Recall(bounded, m.to.node, &m.batch) != nil
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if m.to.awaited--; !m.silent {
+			m.to.awaitedSince = clock.Peek()
 		}
 	}
 	var wg sync.WaitGroup
@@ -482,6 +495,9 @@ func (g *grantor) await(ctx context.Context, until hlc.Timestamp) error {
 // endReadLeases revokes all read leases before a transfer of the lease, so that the successor need not wait for them. It has the
 // requirements of revoke.
 func (r *Replica) endReadLeases(ctx context.Context, term raftgroup.Term) error {
+	if invariant.Mutated(invariant.ForgetReadLeases) {
+		return nil // this imitates a transfer by raftgroup, which tests rarely reach
+	}
 	granted, err := r.grantor.Load().revoke(ctx)
 	if !granted || err != nil || r.Frozen() {
 		return err
@@ -496,14 +512,14 @@ func (r *Replica) endReadLeases(ctx context.Context, term raftgroup.Term) error 
 // still be in the future. g may be nil.
 func (g *grantor) revoke(ctx context.Context) (granted bool, err error) {
 	if g == nil || invariant.Mutated(invariant.KeepReadLeases) {
-		return false, nil
+		return g != nil, nil
 	}
 	if err := g.awaitInherited(ctx); err != nil {
 		return false, err
 	}
 	var messages []*message
 	g.mu.Lock()
-	// Without a bound, no grant succeeds until the caller has released its latches.
+	// Without a bound, each grant calls extendBound, which waits for the semaphore that the caller holds.
 	granted, g.bound = g.proposed >= g.r.cfg.Clock.Peek(), 0
 	g.revocations++
 	for _, node := range slices.Sorted(maps.Keys(g.holders)) {

@@ -156,14 +156,18 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			return err
 		}
 		if start := req.Lease.Start; r.heldStart.Load() < start { // the last leaseholder may have been holding a write
-			r.hold(start)
+			r.commitWait(start)
 			r.heldStart.Raise(start)
 		}
-		req.Cache, req.Spills = r.tsc.Load(), r.Spills()
+		g := r.grantor.Load()
+		if req.Cache, req.Spills = r.tsc.Load(), r.Spills(); g == nil || g.cache != req.Cache { // the lease has just ended
+			r.unlatch(req)
+			continue
+		}
 		req.NoIntents = r.intents.Load() == 0 || invariant.Mutated(invariant.IgnoreIntents)
 		req.sequenced = true
 		if ok, err = r.p.Sequence(req); ok && err == nil {
-			err = r.recallWrites(ctx, req)
+			err = g.recallWrites(ctx, req)
 		}
 		if ok && err == nil {
 			err = r.evaluate(ctx, req)
@@ -239,6 +243,9 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 				return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
 			}
 		}
+		if o := &req.Batch.Ops[0]; req.Passes() && o.Kind == kv.OpGet && o.Lock == kv.LockNone {
+			r.commitWait(o.TS) // the version that the read has passed may have been applied
+		}
 		return nil
 	}
 	var ts hlc.Timestamp
@@ -254,15 +261,15 @@ func (r *Replica) complete(ctx context.Context, req *Request) error {
 		c.written(req)
 	}
 	if slices.ContainsFunc(req.Batch.Ops, func(o kv.Op) bool { return o.Kind == kv.OpEndTxn || needsRecall(&o) }) {
-		r.hold(ts)
+		r.commitWait(ts)
 	}
 	return nil
 }
 
-// hold waits until hlc.Hold has passed since a write at ts. The caller keeps its latches meanwhile, so nobody learns of the write.
-func (r *Replica) hold(ts hlc.Timestamp) {
-	if !r.cfg.Clock.Alone() && !invariant.Mutated(invariant.SkipHold) {
-		r.cfg.Clock.Pass(ts.Add(hlc.Hold))
+// commitWait waits until hlc.CommitWait has passed since a write at ts. The caller keeps its latches meanwhile, so nobody learns of the write.
+func (r *Replica) commitWait(ts hlc.Timestamp) {
+	if !r.cfg.Clock.Alone() && !invariant.Mutated(invariant.SkipCommitWait) {
+		r.cfg.Clock.Pass(ts.Add(hlc.CommitWait))
 	}
 }
 

@@ -98,6 +98,9 @@ func (p *peer) measure(now, since time.Duration) {
 	p.measured, p.low, p.high = now, low, high
 }
 
+// near reports whether it is worthwhile to ask the peer for the time between heartbeats.
+func (p *peer) near() bool { return p.measured != 0 && p.high-p.low <= nearRoundTrip }
+
 // wall returns the peer's wall clock. ok is false without a usable measurement.
 func (p *peer) wall(i *hlc.Interval) (t time.Duration, ok bool) {
 	return i.At + (p.low+p.high)/2 + p.last.wallLead, p.measured >= max(i.Since, i.At-silence, 1) && p.high-p.low < errorMax

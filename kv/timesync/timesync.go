@@ -145,7 +145,7 @@ func (s *Synchronizer) keeperToAsk() (keeper keys.StoreID, ok bool) {
 	}
 	var latest time.Duration // a dead timekeeper has left a reading too
 	for id, p := range s.peers {
-		if p.last.leased && p.measured != 0 && p.high-p.low <= nearRoundTrip && p.arrived > latest {
+		if p.last.leased && p.near() && p.arrived > latest {
 			keeper, latest = id, p.arrived
 		}
 	}

@@ -60,6 +60,8 @@ type world struct {
 	// past has the value of highest at each step.
 	past      []hlc.Timestamp
 	violation string
+	// clients says that all nodes have clients.
+	clients bool
 
 	mu sync.Mutex
 	// delays has the delay of each direction. Messages of nodes in cut are lost, and those in the directions in deaf.
@@ -198,6 +200,9 @@ func (w *world) run(d time.Duration) (outage time.Duration) {
 		whole := true
 		for _, n := range w.nodes {
 			if n.synchronized() {
+				if w.clients {
+					n.clock.NoteClient()
+				}
 				w.highest, w.held = max(w.highest, n.clock.Peek()), max(w.held, n.clock.Peek().Add(-n.clock.SnapshotWait()))
 			} else if n.clock != nil {
 				whole = false
@@ -275,7 +280,14 @@ func TestWidthIsRoundTrip(t *testing.T) {
 			w.requireTime(0, delay+ms)
 			require.Less(t, w.nodes[0].clock.Width(), ms/10)
 			require.InDelta(t, 2*delay, w.nodes[1].clock.Width(), float64(ms*6/10))
-			require.Zero(t, w.commitWait(1))
+			require.Less(t, w.commitWait(1), ms*3/10, "the first commit of an idle node")
+			w.clients = true
+			w.run(time.Second)
+			for range 40 {
+				w.run(step)
+				require.Zero(t, w.commitWait(1))
+				require.Equal(t, delay < ms, w.nodes[1].clock.Width()+w.nodes[1].clock.SnapshotWait() < hlc.CommitWait, "near snapshots do not wait")
+			}
 		})
 	}
 }
@@ -398,6 +410,7 @@ func TestBrokenClock(t *testing.T) {
 // TestWhoWaits checks that a slow node delays its own commits, while a distant region delays snapshots.
 func TestWhoWaits(t *testing.T) {
 	simulate(t, ms/10, extremes, func(t *testing.T, w *world) {
+		w.clients = true
 		w.slow(2, 30*ms)
 		w.run(2 * time.Minute)
 		require.Less(t, w.nodes[1].clock.SnapshotWait(), 2*ms)

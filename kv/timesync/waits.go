@@ -75,8 +75,11 @@ func (s *Synchronizer) usualWidthLocked(i *hlc.Interval) (widest time.Duration) 
 	widths := map[string][]time.Duration{s.view.Regions[s.cfg.Store]: {i.Width()}}
 	for id, p := range s.heardLocked(i.At) {
 		if region, status := s.view.Regions[id], p.last.status(); status.Synchronized && !s.view.Ignored[id] {
-			if !p.last.hurried { // the interval will be narrower as soon as the node has clients
-				status.Bound = max(0, status.Bound-2*hlc.Spread.Of(period))
+			switch drift := 2 * hlc.Spread.Of(period); {
+			case !p.near(): // its interval widens until the next heartbeat
+				status.Bound += drift
+			case !p.last.hurried: // its interval will be narrower as soon as it has clients
+				status.Bound = max(0, status.Bound-drift)
 			}
 			widths[region] = append(widths[region], status.Bound)
 		}

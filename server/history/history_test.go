@@ -261,7 +261,7 @@ func TestQuantile(t *testing.T) {
 // FuzzRow checks that a row which can be decoded stays the same when it is encoded and decoded again.
 func FuzzRow(f *testing.F) {
 	h := Histogram{{time.Millisecond, time.Second, 7}}
-	node := Row[NodeSample]{time.Unix(10, 0), 1, time.Second, NodeSample{h, h, 1, 2, 3 * time.Microsecond, 4, 5, 6, 7, 8}}
+	node := Row[NodeSample]{time.Unix(10, 0), 1, time.Second, NodeSample{h, h, 1, 2, 3 * time.Microsecond, 4, 5, 6, 7, 8, 9, 10}}
 	key := nodeSeries.tiers[0].key(node.End, node.Node)
 	decoded, err := nodeSeries.decode(key, nodeSeries.encode(node))
 	require.NoError(f, err)

@@ -141,7 +141,7 @@ func (d *dryRun) worthwhile() bool {
 		return false
 	}
 	t := r.WithWrites()
-	return r.ForceParallel || slices.ContainsFunc(d.tables, func(s run.TableSpans) bool { return !t.ReadsLocally(s.All.Start, s.All.End) })
+	return r.ForceParallel || slices.ContainsFunc(d.tables, func(s run.TableSpans) bool { return !t.Local(s.All.Start, s.All.End, true) })
 }
 
 // run runs the queries once for each row of b. It fails only if the statement is cancelled.

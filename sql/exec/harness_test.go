@@ -172,8 +172,7 @@ func (*memTxn) FindRow(_ context.Context, key keys.Key, _ txn.Mark, _ txn.Lockin
 }
 func (*memTxn) AwaitRowWriter(context.Context, []byte, func() ([]byte, error)) error { return nil }
 func (*memTxn) XID() uint32                                                          { return 3 }
-func (*memTxn) Local(_, _ []byte) bool                                               { return false }
-func (*memTxn) ReadsLocally(_, _ []byte) bool                                        { return false }
+func (*memTxn) Local(_, _ []byte, _ bool) bool                                       { return false }
 func (*memTxn) Fork(_ txn.Snapshot, _, _ []byte) txn.Fork                            { return nil }
 func (*memTxn) MayHaveWritten(keys.Span, uint32) bool                                { return true }
 func (*memTxn) Meta() *kv.TxnMeta                                                    { return &memMeta }
@@ -186,7 +185,7 @@ type forkingTxn struct {
 	forks, joins, ended int
 }
 
-func (f *forkingTxn) ReadsLocally(_, _ []byte) bool { return true }
+func (f *forkingTxn) Local(_, _ []byte, _ bool) bool { return true }
 
 func (f *forkingTxn) Fork(at txn.Snapshot, _, _ []byte) txn.Fork {
 	if f.forks++; f.flaky && f.forks%11 == 0 {

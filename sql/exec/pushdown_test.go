@@ -27,7 +27,7 @@ type scatteredTxn struct {
 	seen   func(program []byte)
 }
 
-func (s *scatteredTxn) ReadsLocally(_, _ []byte) bool { return s.r.IntN(4) == 0 }
+func (s *scatteredTxn) Local(_, _ []byte, _ bool) bool { return s.r.IntN(4) == 0 }
 
 func (s *scatteredTxn) ReadSpans(ctx context.Context, at txn.Snapshot, pages []txn.Page, opt txn.SpanOptions) (n int, err error) {
 	if opt.InOrder || len(pages) == 0 || pages[0].Keys != nil {

@@ -53,7 +53,7 @@ type failingTxn struct {
 	failures int
 }
 
-func (f *failingTxn) ReadsLocally(_, _ []byte) bool { return false }
+func (f *failingTxn) Local(_, _ []byte, _ bool) bool { return false }
 
 func (f *failingTxn) ReadSpans(ctx context.Context, at txn.Snapshot, pages []txn.Page, opt txn.SpanOptions) (int, error) {
 	if pages[0].Filter != nil {

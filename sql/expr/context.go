@@ -22,8 +22,8 @@ type EvalContext struct {
 	Turn *priority.Turn
 	// Clock is the clock of clock_timestamp, timeofday and pg_sleep.
 	Clock *hlc.Clock
-	// Random returns 64 random bits. It is nil until setseed sets it.
-	Random func() uint64
+	// Seed is shared with the contexts of nested calls, so that setseed in a function affects the session. It is nil without a session.
+	Seed *Seed
 	// UUIDTime is the time in the last UUID of version 7, in nanoseconds since 1970. The next one gets a later time.
 	UUIDTime int64
 
@@ -68,6 +68,12 @@ type scratch struct {
 	operandVecs []*types.Vec
 	// arrays has the long arrays that ANY and ALL have last searched.
 	arrays map[*ScalarArray]*searchedArray
+}
+
+// Seed is the generator that setseed has chosen.
+type Seed struct {
+	// Random returns 64 random bits. It is nil until setseed sets it.
+	Random func() uint64
 }
 
 // Session reads and writes session settings.

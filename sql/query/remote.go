@@ -93,6 +93,9 @@ func (ex *Executor) UndoDraws(ctx context.Context) {
 func (q *sequences) draw(ctx context.Context, id types.OID, out []int64) error {
 	coll := q.state.Catalog()
 	if !q.state.Args.Agent {
+		if seq, err := sequence.Of(coll, id); err == nil && (seq.Cache > 1 || seq.Cycle) {
+			_ = q.state.RequireGateway() // the profile of the statement learns that an agent would decline
+		}
 		return q.schema.Nextval(ctx, coll, id, out, q.reserving(id))
 	}
 	if err := cmp.Or(ctx.Err(), coll.UseRelation(ctx, catalog.ID(id), catalog.UseWrite)); err != nil {

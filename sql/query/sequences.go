@@ -45,7 +45,7 @@ func (q *sequences) reserving(seq types.OID) *sequence.Reservation {
 	if !q.reservation.Active() {
 		return nil
 	}
-	if key := sequence.Key(catalog.ID(seq), 0); q.reservation.Empty() && q.state.Txn.KV.Local(key, keys.Next(key)) && !q.state.Vars.Parallel.Force {
+	if key := sequence.Key(catalog.ID(seq), 0); q.reservation.Empty() && q.state.Txn.KV.Local(key, keys.Next(key), false) && !q.state.Vars.Parallel.Force {
 		return nil
 	}
 	return &q.reservation

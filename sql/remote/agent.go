@@ -93,6 +93,17 @@ type noticeKeeper struct {
 
 func (k noticeKeeper) Notice(e *sqlstate.Error) { k.owner.keep(&k.owner.reply.notices, e) }
 
+func (k noticeKeeper) Mark() session.OutputMark {
+	return session.OutputMark{Bytes: len(k.owner.reply.notices)}
+}
+
+// Rewind removes the notices of a query that starts over.
+func (k noticeKeeper) Rewind(m session.OutputMark) bool {
+	r := &k.owner.reply
+	r.notices = r.notices[:min(m.Bytes, len(r.notices))]
+	return true
+}
+
 // keep adds a message to a list of the answer.
 func (a *agent) keep(list *[]sqlstate.Error, e *sqlstate.Error) {
 	if a.req.part.yields != statementResult {
@@ -172,7 +183,7 @@ func (a *agent) end(t *txn.Txn) {
 	s.Vars.EndTxn(false)
 	s.Txn.Changes.Reset()
 	s.ResetTxn()
-	s.Eval.Random, s.Eval.Params, a.Executor.Watch, s.MayEndTransaction, a.work = nil, nil, nil, false, work{}
+	s.Eval.Seed.Random, s.Eval.Params, a.Executor.Watch, s.MayEndTransaction, a.work = nil, nil, nil, false, work{}
 	s.Memory.Syntax.Close()
 	s.Memory.Forget()
 	s.Ctx.Finish()
@@ -218,11 +229,11 @@ func (a *agent) isFinal(err error) bool {
 	if !ok || a.State.Ctx.Cause() != nil || a.req.part.yields != statementResult {
 		return false
 	}
-	if e.Code.DependsOnRows() {
+	if e.Code.DependsOnRows() || e.Routine == "exec_stmt_raise" { // RAISE may use any code
 		return true
 	}
 	class := string(e.Code[:min(2, len(e.Code))])
-	return a.executing && (e.Cause == nil || e.Code == sqlstate.LockNotAvailable) && !e.Code.Transient() && e.Severity != "FATAL" &&
+	return a.executing && e.ByteOffset == 0 && (e.Cause == nil || e.Code == sqlstate.LockNotAvailable) && !e.Code.Transient() && e.Severity != "FATAL" &&
 		class != "08" && class != "40" && class != "XX" && !errors.Is(err, write.ErrPartitionChanged) && a.State.Node.Refused() == nil
 }
 
@@ -281,6 +292,7 @@ func (a *agent) run() error {
 	}
 	r := &a.reply
 	r.draws, r.uuidTime, r.changes = a.Executor.Draws(), s.Eval.UUIDTime, s.Txn.Changes
+	r.forwarded = a.req.anyReplica && txn.LeftNode(t)
 	err = a.conclude()
 	if f.isCall() { // its queries have had snapshots of their own, which LeftNode does not know
 		reach := a.watcher.reach(0)
@@ -311,7 +323,7 @@ func (a *agent) checkEffects() error {
 	if n := len(a.reply.notifications); n > 0 && (a.grow(s.Txn.HeldBytes) != nil || a.req.part.yields != statementResult) {
 		return s.RequireGateway()
 	}
-	if a.CloseCursors() || s.Eval.Random != nil || modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
+	if a.CloseCursors() || s.Eval.Seed.Random != nil || modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
 		return s.RequireGateway()
 	}
 	if s.Txn.Deferred.Pending() {
@@ -364,6 +376,7 @@ func (a *agent) compile() (ast.Statement, *query.Plan, []types.Datum, error) {
 	if err != nil || len(statements) != 1 {
 		return nil, nil, nil, s.RequireGateway()
 	}
+	a.reply.notices, a.reply.warnings = nil, nil // the gateway has sent those of the parser
 	st := statements[0]
 	if _, ok := st.AST.(*ast.Do); ok {
 		return st.AST, DoPlan(s.Database, req.text), nil, nil

@@ -169,7 +169,7 @@ func (g *Gateway) routeOf(st *Statement, snapshot *catalog.Snapshot) (r route) {
 	if reads && !placer.always && placer.Readers == nil && g.readsLocally(f.accesses) {
 		return r
 	}
-	if spreads && reads && f.small {
+	if spreads && reads && f.small && !g.node.profiles.find(keyOf(st)).avoidsFollowers() {
 		if node := placer.follower(f.accesses, g.turn); node != 0 {
 			r.tasks, r.spread = append(g.tasks[:0], task{site: site{node: node}, subtree: p.Root}), true
 			return r
@@ -193,7 +193,7 @@ func (g *Gateway) readsLocally(accesses []access) bool {
 	local := t != nil
 	for i, a := range accesses {
 		if t != nil && (local || a.table != accesses[i-1].table) {
-			local = t.ReadsLocally(a.span.Start, a.span.End) && local
+			local = t.Local(a.span.Start, a.span.End, true) && local
 		}
 	}
 	return local
@@ -222,7 +222,7 @@ func (g *Gateway) maySend(st *Statement) bool {
 		}
 	}
 	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && (footprintOf(st.Chosen).do || g.Planner.IsReproducible(st.Generic)) &&
-		s.Eval.Random == nil && !(st.HasCursors && p.MayCallUserCode()) && len(s.Active) == 0
+		s.Eval.Seed.Random == nil && !(st.HasCursors && p.MayCallUserCode()) && len(s.Active) == 0
 }
 
 // Describe returns explain.Options.RunsOn for a statement.
@@ -384,6 +384,9 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 		}
 		if route.spread && (r.moved || !ended) {
 			g.turn++
+		}
+		if route.spread {
+			g.node.profiles.ensure(keyOf(st)).noteFollower(r.forwarded)
 		}
 		if r.locks {
 			g.noteWrites(st, req.fingerprint, r.writing)

@@ -159,11 +159,13 @@ type reply struct {
 	// violation has the one SQL error with which the statement has failed, or is nil.
 	violation []sqlstate.Error
 	// moved says that the tables are not where the gateway has expected them.
-	moved    bool
-	commitTS hlc.Timestamp
-	txn      txn.Delegation
-	uses     []catalog.Use
-	changes  stats.Changes
+	moved bool
+	// forwarded says that the agent is on a follower, and has had to read from the leaseholder.
+	forwarded bool
+	commitTS  hlc.Timestamp
+	txn       txn.Delegation
+	uses      []catalog.Use
+	changes   stats.Changes
 	// writing has the writes of the functions of a call.
 	writing
 	// deferred and events have the work for the end of the transaction.
@@ -199,7 +201,7 @@ func (r *reply) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.status)
 	r.result.code(c)
 	c.Bytes(&r.failure)
-	c.Bools(&r.moved)
+	c.Bools(&r.moved, &r.forwarded)
 	kv.CodeInts(c, &r.commitTS)
 	r.txn.Code(c)
 	for i := range kv.CodeList(c, &r.uses) {

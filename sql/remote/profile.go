@@ -22,6 +22,9 @@ import (
 type profile struct {
 	// stay is the number of executions that remain on this node.
 	stay atomic.Int32
+	// forwarded counts the last executions in which a follower has had to ask the leaseholder. If it is negative, it counts the executions that
+	// still avoid the followers.
+	forwarded atomic.Int32
 	// reach is nil unless the statement is a call whose functions have used tables.
 	reach atomic.Pointer[reach]
 }
@@ -29,6 +32,9 @@ type profile struct {
 const (
 	// stayUnsuitable keeps the wasted work at a few percent. stayMoved lets the gateway find the new leaseholders.
 	stayUnsuitable, stayMoved = 32, 4
+	// After forwardedMax such executions in a row, the followers have no read lease, and are only a detour. The statement then avoids them for
+	// avoidFollowers executions.
+	forwardedMax, avoidFollowers = 32, 512
 	// profilesMax bounds the memory of a node whose clients send ever new texts. When it is reached, the node forgets all profiles.
 	profilesMax = 4096
 	// watchedMax limits the plans from which one execution learns.
@@ -84,6 +90,20 @@ func (ps *profiles) ensure(key profileKey) *profile {
 
 // stays reports whether the next execution remains on this node, and counts it. p may be nil.
 func (p *profile) stays() bool { return p != nil && p.stay.Load() > 0 && p.stay.Add(-1) >= 0 }
+
+// avoidsFollowers reports whether the next execution goes to the leaseholder, and counts it. p may be nil.
+func (p *profile) avoidsFollowers() bool {
+	return p != nil && p.forwarded.Load() < 0 && p.forwarded.Add(1) <= 0
+}
+
+// noteFollower counts an execution on a follower.
+func (p *profile) noteFollower(forwarded bool) {
+	if !forwarded {
+		p.forwarded.Store(0)
+	} else if p.forwarded.Add(1) >= forwardedMax {
+		p.forwarded.Store(-avoidFollowers)
+	}
+}
 
 // reachIn returns the reach for a catalog, or nil. p may be nil.
 func (p *profile) reachIn(fingerprint uint64) *reach {

@@ -46,7 +46,7 @@ var ways = map[string]map[reflect.Type]string{
 		args:  "Subscriber Maintenance",
 		frame: "Limits Stable Applying Firing Event Installing",
 		txn:   "AsOf AnyReplica Defined LastDefinition onStandby",
-		eval:  "Random",
+		eval:  "Seed",
 		parts: "portals past",
 	},
 	"The agent declines a statement that uses it (session.State.RequireGateway).": {

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"strings"
+
 	"cmp"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -97,7 +99,12 @@ func (s *State) Within(f Frame, params []catalog.Param, fn func() error) error {
 		if IsTransactionVariable(p.Name) {
 			return sqlstate.New(sqlstate.FeatureNotSupported, "parameter %q cannot be set locally in functions", p.Name)
 		}
-		_, err := s.Eval.Session.SetSetting(p.Name, p.Value, true)
+		set := s.Eval.Session.SetSetting
+		vs, ok := s.Eval.Session.(*Variables)
+		if ok && !strings.EqualFold(p.Name, "role") && !strings.EqualFold(p.Name, "session_authorization") { // the audit log needs the client for these
+			set = vs.setForCall
+		}
+		_, err := set(p.Name, p.Value, true)
 		after = s.Vars.Mark()
 		if err != nil {
 			return err

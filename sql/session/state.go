@@ -160,7 +160,8 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 	}
 	s.Vars.AssignInternal("session_authorization", s.loginRole().Value())
 	s.Eval = &expr.EvalContext{
-		Ctx: s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Clock,
+		Seed: new(expr.Seed),
+		Ctx:  s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Clock,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
 	}
 	s.SetTurnOwner(func() (uint32, bool) { return args.PID, s.Txn.HasLocks() })

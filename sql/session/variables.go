@@ -87,7 +87,7 @@ func (vs *Variables) assign(name, value string, local bool) error {
 			return err
 		}
 		seed, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
-		vs.state.Eval.Random = builtins.Seeded(seed)
+		vs.state.Eval.Seed.Random = builtins.Seeded(seed)
 		return nil
 	case "default_text_search_config": // the name is checked and qualified
 		id, err := vs.state.Vars.Conversion.Names.LookupReg(types.Regconfig, value)
@@ -223,7 +223,15 @@ func (vs *Variables) Setting(name string) (string, bool) {
 
 // SetSetting implements expr.Session for set_config.
 func (vs *Variables) SetSetting(name, value string, local bool) (string, error) {
-	if err := cmp.Or(vs.state.RequireGateway(), vs.mayAssign(name)); err != nil {
+	if err := vs.state.RequireGateway(); err != nil {
+		return "", err
+	}
+	return vs.setForCall(name, value, local)
+}
+
+// setForCall is SetSetting for the SET clause of a function. The value ends with the call, so an agent may set it too.
+func (vs *Variables) setForCall(name, value string, local bool) (string, error) {
+	if err := vs.mayAssign(name); err != nil {
 		return "", err
 	}
 	if err := vs.assign(name, value, local); err != nil {

@@ -85,7 +85,7 @@
 //	skip-snapshot-wait, hide-snapshots                 future read
 //	ignore-term                                        lost write
 //	forget-closed, ignore-closed                       a stale read that cannot be repeated
-//	skip-hold, skip-recall, forget-read-leases         stale read
+//	skip-commit-wait, skip-recall, forget-read-leases         stale read
 //	forget-replicas                                    lost redundancy
 //	trust-stores                                       an earlier disk that is not refused
 //

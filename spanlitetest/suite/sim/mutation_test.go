@@ -47,15 +47,15 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.SkipSnapshotWait:   distant(history.RepeatableRead, Drift, MoveLease),
 	invariant.HideSnapshots:      distant(history.RepeatableRead, Drift),
 
-	invariant.SkipHold: {Level: history.RepeatableRead, Faults: []Fault{Split}, Relay: true},
+	invariant.SkipCommitWait: {Level: history.RepeatableRead, Faults: []Fault{Split}, Relay: true},
 
 	invariant.SkipRecall:          leasing(history.Serializable, Split),
 	invariant.ForgetFollowerReads: leasing(history.Serializable, SlowLink),
 	invariant.IgnoreSilentHolders: leasing(history.ReadCommitted, Isolate, OneWay),
 	invariant.EndRecallsEarly:     leasing(history.ReadCommitted, SlowLink),
 	invariant.GrantBesideWrites:   leasing(history.ReadCommitted, SlowLink, MoveLease),
-	invariant.KeepReadLeases:      leasing(history.ReadCommitted, SlowLink, Split, Merge),
-	invariant.ForgetReadLeases:    leasing(history.ReadCommitted, Crash),
+	invariant.KeepReadLeases:      leasing(history.ReadCommitted, Split, MoveLease),
+	invariant.ForgetReadLeases:    leasing(history.ReadCommitted, MoveLease),
 
 	invariant.PassUnpushed:         spilling(history.RepeatableRead, SlowLink),
 	invariant.UseProvisionalTime:   spilling(history.RepeatableRead, SlowLink),

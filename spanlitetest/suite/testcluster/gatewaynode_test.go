@@ -171,6 +171,19 @@ func TestGatewayNodeSpreadsReads(t *testing.T) {
 		c.Kill(3)
 		time.Sleep(5 * time.Second)
 		require.Equal(t, []string{"n1", "n2"}, readers("SELECT sum(n) FROM t"))
+
+		// A follower is only a detour for a table that is written as often as it is read.
+		sessions, atFollower := []*Session{connect(t, c, gatewayNode), connect(t, c, gatewayNode)}, 0
+		before := c.Net.Sent(cluster.HostName(gatewayNode), cluster.HostName(1))
+		for i := range 400 {
+			exec(t, s, "UPDATE t SET n = n + 1")
+			exec(t, sessions[i%2], "SELECT min(n) FROM t")
+			if sent := c.Net.Sent(cluster.HostName(gatewayNode), cluster.HostName(1)); sent > before+200 {
+				atFollower++
+			}
+			before = c.Net.Sent(cluster.HostName(gatewayNode), cluster.HostName(1))
+		}
+		require.Less(t, atFollower, 100)
 	})
 }
 

@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -120,6 +121,34 @@ func TestLostHolderDelaysWritesOnce(t *testing.T) {
 					require.Less(t, duration(t, writer, pointWrite), 10*time.Millisecond)
 					time.Sleep(50 * time.Millisecond)
 				}
+			})
+		})
+	}
+}
+
+// TestReadLeaseOutlivesLeaseholder cuts a holder off, and then gives its keys another leaseholder. The holder must never return the old row.
+func TestReadLeaseOutlivesLeaseholder(t *testing.T) {
+	for name, change := range map[string]func(t *testing.T, c *cluster.Cluster, id uint64){
+		"restart": func(t *testing.T, c *cluster.Cluster, _ uint64) {
+			c.Kill(1)
+			require.NoError(t, c.Restart(t.Context(), 1))
+		},
+		"transfer": func(t *testing.T, c *cluster.Cluster, id uint64) { moveLease(t, c, id, 2) },
+		"split":    func(t *testing.T, c *cluster.Cluster, _ uint64) { splitBefore(t, c, "u") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c, id := startNear(t, 3)
+				moveLease(t, c, 1, 2)
+				writer, reader := connect(t, c, 2), connect(t, c, 3)
+				becomesLocal(t, reader, "SELECT v FROM u")
+				c.Net.Partition([]string{cluster.HostName(3)}, []string{cluster.HostName(1), cluster.HostName(2)})
+				change(t, c, id)
+				exec(t, writer, "UPDATE u SET v = 2")
+				ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				_, err := reader.Exec(ctx, "SELECT v FROM u")
+				require.Error(t, err)
 			})
 		})
 	}

@@ -47,11 +47,13 @@ func TestRequestsOfCalls(t *testing.T) {
 			CREATE PROCEDURE bump(k int) LANGUAGE plpgsql AS 'BEGIN PERFORM FROM t; UPDATE n SET v = v + 1; END';
 			CREATE PROCEDURE next(INOUT k int) LANGUAGE plpgsql AS 'BEGIN PERFORM FROM t; UPDATE n SET v = v + 1 RETURNING v INTO k; END';
 			CREATE FUNCTION current() RETURNS bigint LANGUAGE plpgsql AS $$ BEGIN PERFORM FROM t, n; RETURN currval('s'); END $$;
+			CREATE FUNCTION definer() RETURNS bigint LANGUAGE plpgsql SECURITY DEFINER SET search_path = public
+				AS 'BEGIN PERFORM FROM t; RETURN (SELECT count(*) FROM n); END';
 			CREATE FUNCTION pure(k int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN k; END'`, nil)
 		exec(t, s, "SELECT nextval('s')")
 		for text, want := range map[string]int{
 			"SELECT try()": 1, "SELECT peek(#)": 1, "SELECT * FROM peek(#)": 1, "CALL bump(#)": 1, "CALL next(#)": 1, "SELECT current()": 1, "SELECT pure(#)": 0,
-			"DO 'BEGIN PERFORM FROM t; UPDATE n SET v = v + 1; END'": 1,
+			"DO 'BEGIN PERFORM FROM t; UPDATE n SET v = v + 1; END'": 1, "SELECT definer()": 1,
 		} {
 			assert.Equal(t, want, requestsOf(t, c, s, text), text)
 		}
@@ -80,7 +82,7 @@ func TestStatementsRunOnce(t *testing.T) {
 		for i, k := range [][2]string{
 			{"RAISE WARNING 'w'"}, {"NOTIFY c"}, {"SET app.x = 1"}, {"PERFORM set_config('app.y', 'y', true)"}, {"PERFORM pg_advisory_xact_lock(1)"},
 			{"PERFORM FROM pg_class"}, {"PERFORM setval('s', 1)"}, {"OPEN c FOR TABLE t"}, {"RETURN repeat('x', 5000000)"},
-			{"PERFORM 1 / (v - v) FROM t", "22012"}, {"PERFORM FROM missing", "42P01"}, {"RAISE SQLSTATE 'AB123'", "AB123"},
+			{"PERFORM 1 / (v - v) FROM t", "22012"}, {"PERFORM FROM missing", "42P01"}, {"RAISE SQLSTATE 'AB123'", "AB123"}, {"RAISE SQLSTATE '58030'", "58030"},
 		} {
 			schema += fmt.Sprintf(`CREATE FUNCTION f%d() RETURNS text LANGUAGE plpgsql AS $$ DECLARE c refcursor;
 				BEGIN UPDATE t SET v = v + 1; PERFORM pg_sleep(1); %s; RETURN ''; END $$;`, i, k[0])

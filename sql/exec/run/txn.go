@@ -31,8 +31,7 @@ type Snapshots interface {
 	Frozen() txn.Snapshot
 	Resume(frozen txn.Snapshot) txn.Depth
 	LeaveCall(outer txn.Depth)
-	Local(start, end []byte) bool
-	ReadsLocally(start, end []byte) bool
+	Local(start, end []byte, reads bool) bool
 	Fork(at txn.Snapshot, start, end []byte) txn.Fork
 	MayHaveWritten(span keys.Span, seq uint32) bool
 }

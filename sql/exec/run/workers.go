@@ -57,7 +57,7 @@ const tasksRoom = 16
 // MayFork reports whether tasks may read the keys in [start, end). Keys of other nodes do not qualify, because more requests would
 // only add round trips.
 func (r *State) MayFork(start, end []byte) bool {
-	return r.MayForkAnywhere() && r.Txn.ReadsLocally(start, end)
+	return r.MayForkAnywhere() && r.Txn.Local(start, end, true)
 }
 
 // MayForkAnywhere is like MayFork, but does not check where the keys are.

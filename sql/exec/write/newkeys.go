@@ -154,7 +154,7 @@ func (r *State) mayLeaveClaims() bool {
 // remote reports whether the reads of a table may need round trips.
 func (r *State) remote(t *catalog.Table) bool {
 	table := keys.TablePrefix(nil, uint32(t.ID))
-	return r.ForceParallel || !r.Txn.Local(table, keys.PrefixEnd(table))
+	return r.ForceParallel || !r.Txn.Local(table, keys.PrefixEnd(table), false)
 }
 
 // Duplicate implements txn.Claimant for bulk claims, which may belong to any partition.

@@ -29,7 +29,10 @@ func randomFunctions() []*expr.Function {
 			if x := a.Float(); !(x >= -1 && x <= 1) {
 				return null, errArgument("setseed parameter %s is out of allowed range [-1,1]", strconv.FormatFloat(x, 'g', 6, 64))
 			}
-			ec.Random = Seeded(a.Float())
+			if ec.Seed == nil {
+				ec.Seed = new(expr.Seed)
+			}
+			ec.Seed.Random = Seeded(a.Float())
 			return str(""), nil
 		})),
 		expr.Nondeterministic(fn0("random", float8, func(ec *ctx) (datum, error) { return types.NewFloat(generatorOf(ec).fraction()), nil })),
@@ -42,8 +45,8 @@ func randomFunctions() []*expr.Function {
 type generator func() uint64
 
 func generatorOf(ec *ctx) generator {
-	if ec.Random != nil {
-		return ec.Random
+	if ec.Seed != nil && ec.Seed.Random != nil {
+		return ec.Seed.Random
 	}
 	return rand.Uint64
 }

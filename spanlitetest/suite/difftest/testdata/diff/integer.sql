@@ -97,6 +97,8 @@ reset extra_float_digits;
 
 select random() between 0 and 1, setseed(0.5);
 select setseed(2);
+do $$ begin perform setseed(0.25); end $$;
+do $$ begin raise notice '%', random(); end $$;
 select factorial(0), factorial(5), factorial(20), factorial(25);
 select factorial(-1);
 select factorial(40000);
