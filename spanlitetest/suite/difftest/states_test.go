@@ -138,5 +138,6 @@ func (s stranger) precede(ctx context.Context, sql string, how protocol) {
 			s.run(ctx, sql, how)
 			s.run(ctx, "rollback", simple)
 		}
+		s.run(ctx, "select pg_advisory_unlock_all()", simple) // a view or a function may have hidden the locks
 	}
 }

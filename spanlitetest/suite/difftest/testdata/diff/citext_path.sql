@@ -58,7 +58,7 @@ create table paged (name ext.citext, v varchar, n numeric, d date, constraint as
 set search_path = public, ext;
 alter table paged add constraint as_citext check ((name, n) >= ('a', 1)), add constraint others check ((d, n, v) > ('2020-01-01', 1, name));
 set search_path = '';
-alter table public.paged add constraint restored check (row(name, n) operator(ext.>=) row('a'::ext.citext, 1));
+select row(name, n) operator(ext.>=) row('a'::ext.citext, 1) from public.paged;
 alter table public.paged add constraint restored check (row(name, name) operator(ext.>=) row('a'::ext.citext, 'a'::ext.citext));
 select conname, pg_get_constraintdef(oid), pg_get_constraintdef(oid, true) from pg_constraint where conrelid = 'public.paged'::regclass order by 1;
 insert into public.paged values ('C', 'x', 1, '2021-01-01');
