@@ -80,8 +80,6 @@ type Config struct {
 	SQLMemoryBytes int64
 	// NoRowCache leaves all of CacheBytes to the block cache. It also turns blind writes off (txn/DESIGN.md).
 	NoRowCache bool
-	// EagerReadLeases gives each follower read leases at once, however far away it is, and whatever they cost the writes. It is for tests.
-	EagerReadLeases bool
 	// TempBytes limits the temporary files of all queries together. They are in the store's folder, or in the system's temporary
 	// folder if the store is in memory. Default: a quarter of the free disk space, but at most 32 GB.
 	TempBytes int64
@@ -195,9 +193,8 @@ type Simulation struct {
 	Clocks hlc.Machine
 	// Time is a clock that the test moves, also with the SQL function spanlite.advance_clock. All nodes of a cluster must have the
 	// same one.
-	Time *tick.Clock
-	// LogSegmentBytes is the size of a file of the Raft log, for simulation. By default, it depends on the size of the disk.
-	LogSegmentBytes int64
+	Time        *tick.Clock
+	Replication ReplicationExtremes
 	// MaxVersion is the highest cluster version that the node supports. Tests raise it to simulate the next release. Default
 	// clusterversion.Latest.
 	MaxVersion clusterversion.Version
@@ -206,6 +203,14 @@ type Simulation struct {
 	// Functions are additional built-in functions.
 	Functions []*expr.Function
 	hooks     testHooks
+}
+
+// ReplicationExtremes makes rare events of replication frequent, for simulation.
+type ReplicationExtremes struct {
+	// LogSegmentBytes is the size of a file of the Raft log. By default, it depends on the size of the disk.
+	LogSegmentBytes int64
+	// EagerReadLeases gives each follower read leases at once, however far away it is, and whatever they cost the writes.
+	EagerReadLeases bool
 }
 
 // testHooks are set only by the tests of this package.

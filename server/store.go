@@ -105,7 +105,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 			Graph: c.graph, Sender: &p.upper, Coordinator: c.coordinatorState, FindLocks: finder.Find,
 			Unordered: isCatalogKey, InOrder: catalog.InOrder,
 		}),
-		Replica:             replica.Config{EagerReadLeases: p.cfg.EagerReadLeases},
+		Replica:             replica.Config{EagerReadLeases: p.cfg.Replication.EagerReadLeases},
 		RangeMaxBytes:       p.cfg.RangeMaxBytes,
 		GCTTL:               c.retention.GCTTL,
 		SpanTTLs:            c.spanTTLs,
@@ -127,7 +127,7 @@ func openCluster(nw *network, tracer tracing.Tracer) (_ *cluster, err error) {
 	c.registry.SetStoreAlive(c.store.Host().Liveness().StoreAlive)
 	local, remote := traced(tracer, c.store, priorityTransport{c.dialer, &p.upper})
 	c.dist = dist.New(dist.Config{
-		Clock: c.clock, LocalStore: c.identity.Store, Local: local, Followers: c.store, LocalFirstRange: c.store.FirstRange,
+		Clock: c.clock, LocalStore: c.identity.Store, Local: local, Followers: c.store.ReadLeases(), LocalFirstRange: c.store.FirstRange,
 		Transport: c.prober.Requests.Transport(remote), Nodes: c.registry.Nodes, Distance: c.registry.Distance, Together: true,
 	})
 	c.backend = local
@@ -173,7 +173,7 @@ func (c *cluster) raftConfig(inMemory bool) raftgroup.Config {
 	} else if capacity, _ := diskSpace(f.dir); capacity > 0 && capacity < 4<<30 {
 		raft.SegmentSize = max(1<<20, capacity/64) // use a small log on a small disk
 	}
-	raft.SegmentSize = cmp.Or(c.proc.cfg.LogSegmentBytes, raft.SegmentSize)
+	raft.SegmentSize = cmp.Or(c.proc.cfg.Replication.LogSegmentBytes, raft.SegmentSize)
 	if c.proc.sockets.listen != nil {
 		c.net.transport.Identify(c.identity.Store)
 		raft.Transport = c.net.transport

@@ -9,6 +9,7 @@ import (
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -96,6 +97,10 @@ type block struct {
 
 // follower is the state of a replica for reads without the lease. The zero value has no promises.
 type follower struct {
+	// lastRewrite is the index of the last command that may have changed or removed existing data, instead of only adding versions. It is set before
+	// the command changes the engine. A read without latches that overlaps with such a command must be repeated.
+	lastRewrite atomic.Uint64
+
 	// mu comes before Replica.mu.
 	mu     sync.Mutex
 	tables map[uint32]*followedTable // by leaseUnit
@@ -185,7 +190,7 @@ var errRewritten = errors.New("replica: the read needs a snapshot of the engine"
 // does no harm, because they are above the read. But the row cache changes key by key, so a read could miss both an intent and the
 // version that replaces it. If cached is set and such a command overlaps, the error is errRewritten.
 func (r *Replica) tryRead(ctx context.Context, b *kv.Batch, cached bool) (served bool, err error) {
-	shape, lastRewrite := r.shape.Load(), r.lastRewrite.Load()
+	shape, lastRewrite := r.shape.Load(), r.follower.lastRewrite.Load()
 	if r.checkBounds(b) != nil {
 		return false, nil
 	}
@@ -204,7 +209,7 @@ func (r *Replica) tryRead(ctx context.Context, b *kv.Batch, cached bool) (served
 	// The leaseholder must answer if the read has met an intent, or if data may have been removed before the read saw it.
 	_, met := errors.AsType[*kv.IntentError](err)
 	switch {
-	case cached && r.lastRewrite.Load() != lastRewrite:
+	case cached && r.follower.lastRewrite.Load() != lastRewrite:
 		r.p.Finish(req, errRewritten)
 		return false, errRewritten
 	case met || shape%2 != 0 || r.shape.Load() != shape || r.refuse.Load() != nil || req.ReadTS <= r.GCThreshold():

@@ -186,7 +186,7 @@ func (a *applier) applyEntry(e *raftgroup.Entry, alone bool) error {
 	}
 	a.state.stats.Add(c.stats)
 	if c.kind != cmdWrite || len(c.trigger) == 0 || c.resolves || c.stats.Intents != 0 || len(c.spills) > 0 { // it is no plain one-phase commit
-		r.lastRewrite.Store(uint64(e.Index))
+		r.follower.lastRewrite.Store(uint64(e.Index))
 	}
 	if c.kind == cmdWrite {
 		if f := r.cfg.Hooks.VersionsRemoved; c.stats.Versions < 0 && f != nil {

@@ -77,6 +77,8 @@ type grantor struct {
 	cache *tscache.Cache
 	// active is false if writes have nothing to do: there is no read lease, and none is inherited.
 	active atomic.Bool
+	// waited says that hlc.CommitWait has passed since the lease of the range began.
+	waited atomic.Bool
 
 	// mu comes before Replica.mu.
 	mu sync.Mutex

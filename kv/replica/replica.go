@@ -45,8 +45,6 @@ type Replica struct {
 	spills      atomic.Pointer[mvcc.Spills]
 	// writtenBefore is the highest argument of WrittenBefore.
 	writtenBefore hlc.Maximum
-	// heldStart is the start of the last lease for which hlc.CommitWait has certainly passed.
-	heldStart hlc.Maximum
 	// refuse, if set, is the error for all requests. The replica is destroyed or frozen, or it does not know the outcome of a
 	// command that may have moved keys to another range.
 	refuse atomic.Pointer[refusal]
@@ -56,9 +54,6 @@ type Replica struct {
 
 	// shape is odd while a split or a Raft snapshot changes which data the replica has. See reshape.
 	shape atomic.Uint64
-	// lastRewrite is the index of the last command that may have changed or removed existing data, instead of only adding versions. It is set before
-	// the command changes the engine. A read without latches that overlaps with such a command must be repeated.
-	lastRewrite atomic.Uint64
 
 	// leaseTerm is the term of the lease with which the timestamp cache starts. Requests under another lease wait for
 	// LeaseChanged, which sets leaseTerm.

@@ -155,14 +155,14 @@ func (r *Replica) execute(ctx context.Context, req *Request, write bool) error {
 			r.unlatch(req)
 			return err
 		}
-		if start := req.Lease.Start; r.heldStart.Load() < start { // the last leaseholder may have been holding a write
-			r.commitWait(start)
-			r.heldStart.Raise(start)
-		}
 		g := r.grantor.Load()
 		if req.Cache, req.Spills = r.tsc.Load(), r.Spills(); g == nil || g.cache != req.Cache { // the lease has just ended
 			r.unlatch(req)
 			continue
+		}
+		if !g.waited.Load() { // the last leaseholder may have been in the commit wait of a write
+			r.commitWait(req.Lease.Start)
+			g.waited.Store(true)
 		}
 		req.NoIntents = r.intents.Load() == 0 || invariant.Mutated(invariant.IgnoreIntents)
 		req.sequenced = true

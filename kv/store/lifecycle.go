@@ -33,6 +33,7 @@ func (m machine) CreateSnapshot() (raftgroup.SnapshotSource, error) {
 
 // hooks connects a replica to the store.
 func (s *Store) hooks(h *handle) replica.Hooks {
+	leases := s.ReadLeases()
 	return replica.Hooks{
 		PrepareSplit:   s.prepareSplit,
 		AfterSplit:     s.afterSplit,
@@ -53,9 +54,9 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 		},
 		SpillsChanged: func(r *replica.Replica) { s.queues.tidy.add(r.RangeID()) },
 		FollowerRead:  func() { s.metrics.FollowerReads.Add(1) },
-		MayGrant:      s.mayGrant,
-		Recall:        s.recall,
-		Wait:          s.countWait,
+		MayGrant:      leases.mayGrant,
+		Recall:        leases.recall,
+		Wait:          s.metrics.countWait,
 		Background: func(f func(context.Context, kv.Sender)) {
 			// Other nodes can send reads just before Start.
 			var sender kv.Sender = s
@@ -68,12 +69,12 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 }
 
 // countWait implements replica.Hooks.Wait.
-func (s *Store) countWait() (done func()) {
+func (m *Metrics) countWait() (done func()) {
 	began := time.Now()
-	s.metrics.LockWaiters.Add(1)
+	m.LockWaiters.Add(1)
 	return func() {
-		s.metrics.LockWaiters.Add(-1)
-		s.metrics.LockWaitSeconds.Observe(time.Since(began))
+		m.LockWaiters.Add(-1)
+		m.LockWaitSeconds.Observe(time.Since(began))
 	}
 }
 

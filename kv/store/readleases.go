@@ -3,10 +3,12 @@ package store
 import (
 	"context"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/raftgroup/health"
 )
 
 // This file connects the read leases of the replicas with the other nodes (kv/replica/DESIGN.md).
@@ -15,9 +17,19 @@ import (
 // the zones of one region, and excludes other regions.
 const nearRoundTrip = 5 * time.Millisecond
 
+// ReadLeases is the part of a store that serves reads under read leases, and that lets its leaseholders reach the holders.
+type ReadLeases struct {
+	replicas *table
+	metrics  *Metrics
+	cfg      *Config
+	store    keys.StoreID
+	health   func() *health.Monitor
+	cluster  *atomic.Pointer[Cluster]
+}
+
 // ReadAsFollower implements dist.Followers.
-func (s *Store) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool, err error) {
-	h := s.table.get(b.RangeID)
+func (s *ReadLeases) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool, err error) {
+	h := s.replicas.get(b.RangeID)
 	if h == nil || h.leased.Load() {
 		return false, nil
 	}
@@ -28,22 +40,27 @@ func (s *Store) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool, e
 }
 
 // HasReadLease implements dist.Followers.
-func (s *Store) HasReadLease(id keys.RangeID, key keys.Key) bool {
-	h := s.table.get(id)
+func (s *ReadLeases) HasReadLease(id keys.RangeID, key keys.Key) bool {
+	h := s.replicas.get(id)
 	return h != nil && (h.leased.Load() || h.r.HasReadLease(key))
 }
 
 // mayGrant implements replica.Hooks.MayGrant. A holder must be near and well, because writes wait for it. A sick leaseholder grants
 // nothing, because its successor would have to wait for these leases.
-func (s *Store) mayGrant(d *kv.RangeDescriptor, to keys.NodeID) bool {
-	c, health, eager := s.cluster.Load(), s.host.Liveness().Health(), s.cfg.Replica.EagerReadLeases
-	return c != nil && c.Transport != nil && !health.Sick(s.id.Store) && slices.ContainsFunc(d.Replicas, func(r kv.ReplicaDescriptor) bool {
-		return r.Node == to && r.Store != s.id.Store && (eager || health.AnswersWithin(r.Store, nearRoundTrip))
+func (s *ReadLeases) mayGrant(d *kv.RangeDescriptor, to keys.NodeID) bool {
+	c, monitor, eager := s.cluster.Load(), s.health(), s.cfg.Replica.EagerReadLeases
+	return c != nil && c.Transport != nil && !monitor.Sick(s.store) && slices.ContainsFunc(d.Replicas, func(r kv.ReplicaDescriptor) bool {
+		return r.Node == to && r.Store != s.store && (eager || monitor.AnswersWithin(r.Store, nearRoundTrip))
 	})
 }
 
 // recall implements replica.Hooks.Recall.
-func (s *Store) recall(ctx context.Context, to keys.NodeID, b *kv.Batch) error {
+func (s *ReadLeases) recall(ctx context.Context, to keys.NodeID, b *kv.Batch) error {
 	s.metrics.Recalls.Add(1)
 	return s.cluster.Load().Transport.Send(ctx, to, b)
+}
+
+// ReadLeases returns the part of the store for read leases.
+func (s *Store) ReadLeases() *ReadLeases {
+	return &ReadLeases{&s.table, &s.metrics, &s.cfg, s.id.Store, func() *health.Monitor { return s.host.Liveness().Health() }, &s.cluster}
 }

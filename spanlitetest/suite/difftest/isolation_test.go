@@ -225,7 +225,7 @@ func (s *isolationSuite) print(w io.Writer, specs int) {
 // startNodes starts a cluster, and waits until each node has a replica of each range.
 func startNodes(t *testing.T, n int, eagerReadLeases bool) (nodes []func(database string) *pgconn.Config) {
 	c := cluster.Start(t, cluster.Options{Nodes: n, Logger: slog.New(shared.panics), Config: func(_ int, cfg *server.Config) {
-		cfg.CacheBytes, cfg.SQLMemoryBytes, cfg.EagerReadLeases = 64<<20, 1<<30, eagerReadLeases
+		cfg.CacheBytes, cfg.SQLMemoryBytes, cfg.Replication.EagerReadLeases = 64<<20, 1<<30, eagerReadLeases
 	}})
 	require.Eventually(t, func() bool {
 		ranges, err := testcluster.Ranges(t.Context(), c, 1)

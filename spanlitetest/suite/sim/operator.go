@@ -47,8 +47,8 @@ func (r *run) configure(node int, cfg *server.Config) {
 		cfg.Processors = testcluster.SlowProcessor(2, false)
 	}
 	// With small segments, the log is truncated often. Each sync is also cheaper, because it copies the whole file in memory.
-	cfg.LogSegmentBytes = 128 << 10
-	cfg.EagerReadLeases = r.cfg.ReadLeases
+	cfg.Replication.LogSegmentBytes = 128 << 10
+	cfg.Replication.EagerReadLeases = r.cfg.ReadLeases
 	r.starts[node-1].Add(1)
 	cfg.Encryption.Key = r.storeKeys(node)
 	cfg.Encryption.Optional = cfg.Encryption.Key == nil // a new node has no key yet, while others may have one
