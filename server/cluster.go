@@ -108,12 +108,13 @@ func (c *cluster) Ranges(ctx context.Context) ([]RangeInfo, error) {
 	return list, err
 }
 
-// leaderFigures asks each live store for the ranges of which it is the leaseholder.
+// leaderFigures asks each live store for the ranges of which it is the leaseholder. QPS and Load include the reads of all followers.
 func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.RangeInfo {
 	ctx, cancel := context.WithTimeout(ctx, infoTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	figures := map[keys.RangeID]store.RangeInfo{}
+	var replicas []store.RangeInfo
 	var wg sync.WaitGroup
 	for _, s := range c.registry.DataNodes() {
 		if !s.Alive {
@@ -126,6 +127,7 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 			}
 			mu.Lock()
 			defer mu.Unlock()
+			replicas = append(replicas, reply.Ranges...)
 			for _, r := range reply.Ranges {
 				if r.Leads {
 					figures[r.Desc.RangeID] = r
@@ -134,6 +136,12 @@ func (c *cluster) leaderFigures(ctx context.Context) map[keys.RangeID]store.Rang
 		})
 	}
 	wg.Wait()
+	for _, r := range replicas {
+		if f, ok := figures[r.Desc.RangeID]; ok {
+			f.QPS, f.Load = f.QPS+r.FollowerQPS, f.Load+r.FollowerLoad
+			figures[r.Desc.RangeID] = f
+		}
+	}
 	return figures
 }
 

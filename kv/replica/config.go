@@ -135,8 +135,8 @@ type Hooks struct {
 	// Served is called after a batch that needs the lease has succeeded. rows is the number of rows that its scans have read, and
 	// writeBytes the size of its writes. It must be fast.
 	Served func(b *kv.Batch, rows, writeBytes int)
-	// FollowerRead is called for each batch that the replica has served without the lease.
-	FollowerRead func()
+	// FollowerRead is called for each batch that the replica has served without the lease. rows is as for Served.
+	FollowerRead func(b *kv.Batch, rows int)
 	// MayGrant reports whether a node should get read leases for a range. If it is set, Recall must send a batch to the replica on a node.
 	MayGrant func(d *kv.RangeDescriptor, to keys.NodeID) bool
 	Recall   func(ctx context.Context, to keys.NodeID, b *kv.Batch) error

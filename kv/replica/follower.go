@@ -178,7 +178,7 @@ func (r *Replica) ReadAsFollower(ctx context.Context, b *kv.Batch) (served bool,
 	if !served {
 		b.Observed = observed
 	} else if f := r.cfg.Hooks.FollowerRead; f != nil && err == nil {
-		f()
+		f(b, rowsReturned(b))
 	}
 	return served, err
 }

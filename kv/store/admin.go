@@ -110,6 +110,9 @@ type RangeInfo struct {
 	Applied     uint64       `json:"applied"`
 	Frozen      bool         `json:"frozen,omitempty"`
 	Error       string       `json:"error,omitempty"`
+	// FollowerQPS and FollowerLoad are like QPS and Load, for the reads that this replica serves without the lease.
+	FollowerQPS  float64 `json:"follower_qps,omitempty"`
+	FollowerLoad float64 `json:"follower_load,omitempty"`
 	// GCThreshold is the timestamp at or below which reads are refused.
 	GCThreshold hlc.Timestamp `json:"gc_threshold,omitempty"`
 
@@ -263,11 +266,11 @@ func (s *Store) Infos() []RangeInfo {
 func (s *Store) info(h *handle) RangeInfo {
 	d, st, l := h.r.Desc(), h.r.Stats(), h.r.Lease()
 	applied, _ := h.r.AppliedIndex()
-	rate := s.loads.rate(h)
+	rate, reads := s.loads.rate(h), s.loads.followerRate(h)
 	i := RangeInfo{
 		Desc: *d, Store: s.id.Store, Leads: h.holdsLease(), Bytes: st.Bytes(), Keys: st.Keys, Versions: st.Versions,
 		Intents: st.Intents, Locks: h.r.LockCount(), QPS: rate.qps, Load: rate.load, Applied: uint64(applied), Frozen: h.r.Frozen(),
-		GCThreshold: h.r.GCThreshold(),
+		GCThreshold: h.r.GCThreshold(), FollowerQPS: reads.qps, FollowerLoad: reads.load,
 	}
 	for _, rd := range d.Replicas {
 		if rd.Replica == l.Leader.Replica {

@@ -53,7 +53,7 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 			}
 		},
 		SpillsChanged: func(r *replica.Replica) { s.queues.tidy.add(r.RangeID()) },
-		FollowerRead:  func() { s.metrics.FollowerReads.Add(1) },
+		FollowerRead:  func(b *kv.Batch, rows int) { s.servedAsFollower(h, b, rows) },
 		MayGrant:      leases.mayGrant,
 		Recall:        leases.recall,
 		Wait:          s.metrics.countWait,

@@ -26,6 +26,8 @@ type loads struct {
 		sync.Mutex
 		// active has the ranges that have served requests recently. Other ranges cost no periodic work.
 		active map[*handle]struct{}
+		// following has the ranges whose followerMeter is active.
+		following map[*handle]struct{}
 		// expected has the offers that the store has accepted, until their leases arrive.
 		expected map[keys.RangeID]expectation
 		// total is the load of the active ranges and of the expected leases.
@@ -70,6 +72,7 @@ const (
 func (l *loads) init(id keys.StoreID) {
 	l.tracker = affinity.NewTracker(id)
 	l.mu.active = make(map[*handle]struct{})
+	l.mu.following = make(map[*handle]struct{})
 	l.mu.expected = make(map[keys.RangeID]expectation)
 }
 
@@ -100,6 +103,41 @@ func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
 	}
 	if spend := s.cfg.Processors.Spend; spend != nil {
 		spend(c)
+	}
+}
+
+// servedAsFollower implements replica.Hooks.FollowerRead.
+func (s *Store) servedAsFollower(h *handle, b *kv.Batch, rows int) {
+	s.metrics.FollowerReads.Add(1)
+	if len(b.Ops) == 0 || s.cfg.Unmetered.Contains(b.Ops[0].Key) {
+		return
+	}
+	m := &h.followerMeter
+	if !m.active.Load() {
+		s.loads.activateFollower(h)
+	}
+	m.batches.Add(1)
+	m.nanos.Add(int64(cost(b, rows, 0)))
+}
+
+func (l *loads) activateFollower(h *handle) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if m := &h.followerMeter; !m.active.Swap(true) {
+		m.rate = rate{weight: time.Second, at: time.Now(), batches: m.batches.Load(), nanos: m.nanos.Load()}
+		l.mu.following[h] = struct{}{}
+	}
+}
+
+// updateFollowersLocked updates the averages of the reads without a lease, and forgets the ranges in which they have ended.
+func (l *loads) updateFollowersLocked(now time.Time) {
+	for h := range l.mu.following {
+		m := &h.followerMeter
+		if m.update(now, 0); m.rate.load < negligibleLoad {
+			m.rate = rate{}
+			m.active.Store(false)
+			delete(l.mu.following, h)
+		}
 	}
 }
 
@@ -217,21 +255,28 @@ func (l *loads) pieces() []float64 {
 	return list
 }
 
-// RangeLoad is the recent load of a range on its leaseholder.
+// RangeLoad is the recent load of a range on one store.
 type RangeLoad struct {
 	Span keys.Span
 	// Load is the estimated CPU time in ms per second. QPS is in batches per second.
 	Load, QPS float64
 }
 
-// BusyRanges returns the load of the store's leases that are not idle, in no particular order. Idle ranges add nothing to its cost.
+// BusyRanges returns the load of the store's replicas that are not idle, in no particular order. The reads without the lease are an element
+// of their own. Idle ranges add nothing to its cost.
 func (s *Store) BusyRanges() (list []RangeLoad) {
 	s.loads.mu.Lock()
 	defer s.loads.mu.Unlock()
-	for h := range s.loads.mu.active {
-		if d, r := h.r.Desc(), h.meter.rate; d != nil && r.load >= s.cfg.Placement.IdleLoad() {
+	add := func(h *handle, r rate) {
+		if d := h.r.Desc(); d != nil && r.load >= s.cfg.Placement.IdleLoad() {
 			list = append(list, RangeLoad{keys.Span{Start: d.Start, End: d.End}, r.load, r.qps})
 		}
+	}
+	for h := range s.loads.mu.active {
+		add(h, h.meter.rate)
+	}
+	for h := range s.loads.mu.following {
+		add(h, h.followerMeter.rate)
 	}
 	return list
 }
@@ -250,12 +295,20 @@ func (l *loads) rate(h *handle) rate {
 	return h.meter.rate
 }
 
+// followerRate returns the load of the reads that a replica serves without the lease.
+func (l *loads) followerRate(h *handle) rate {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return h.followerMeter.rate
+}
+
 // update updates the averages of the active ranges. It returns the CPU time since the last call, and the ranges that are not idle,
 // those with the most load first. Ranges are sampled only if sample is set.
 func (l *loads) update(c placement.Config, sample bool) (work time.Duration, busy []*handle) {
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.updateFollowersLocked(now)
 	maps.DeleteFunc(l.mu.expected, func(_ keys.RangeID, e expectation) bool { return now.After(e.until) })
 	total := 0.0
 	for _, e := range l.mu.expected {

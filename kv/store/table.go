@@ -42,6 +42,8 @@ type handle struct {
 	failed atomic.Pointer[error]
 	// meter measures the load while the store has the lease.
 	meter meter
+	// followerMeter measures the reads that the replica serves without the lease. Operators see them, but they move no lease.
+	followerMeter meter
 	// lastChange describes the last move or split that the leaseholder has planned, or that has brought the lease here.
 	lastChange atomic.Pointer[string]
 	// pinned is true if the range is known to lack the mark of liveness.SetAutomatic. It can never get one.
