@@ -50,6 +50,8 @@ var patches = []patch{
 	{file: "runtime/proc.go", old: "func park_m(gp *g) {", new: "& seededPark(gp);"},
 	{file: "runtime/proc.go", old: "func goexit0(gp *g) {", new: "& seededEndTurn(gp);"},
 	{file: "runtime/proc.go", old: "func gosched_m(gp *g) {", new: "& if seededEndTurn(gp) { goyield_m(gp) };"},
+	{file: "sync/mutex.go", old: "func (m *Mutex) Lock() {", new: "& countLock();"},
+	{file: "sync/pool.go", old: "func runtime_procUnpin()", new: "&; func countLock() { runtime.SeededCountLock() }"}, // this file imports runtime
 
 	// Choices.
 	{file: "runtime/select.go", old: "cheaprandn(", new: "seededRandn("},
