@@ -55,7 +55,7 @@ func (c *cluster) remoteNetwork() remote.Network {
 	if cfg.GatewayOptions.Untrusted {
 		return remote.Network{Leaseholder: func(keys.Span) (keys.NodeID, bool) { return c.identity.Node, true }}
 	}
-	network := remote.Network{Leaseholder: c.dist.Leaseholder, Replicas: c.dist.Replicas}
+	network := remote.Network{Leaseholder: c.statementNode, Replicas: c.dist.Replicas}
 	if c.proc.sockets.listen != nil {
 		network.Exchange = c.prober.Requests.Exchanges(c.dialer.Exchange)
 	}
@@ -65,13 +65,26 @@ func (c *cluster) remoteNetwork() remote.Network {
 	return network
 }
 
-// readers implements remote.Network.Readers. It keeps the well nodes of this node's region. If there are none, it keeps those of the
-// leaseholder's region.
+// statementNode implements remote.Network.Leaseholder. A statement stays on this node if the leaseholder has a slow link, because it may need
+// the other end of that link. For example, a snapshot at REPEATABLE READ needs range 1.
+func (c *cluster) statementNode(span keys.Span) (keys.NodeID, bool) {
+	node, ok := c.dist.Leaseholder(span)
+	if node != 0 && node != c.identity.Node {
+		if rec, known := c.registry.Node(node); known && c.store.Host().Liveness().Health().HasSlowLink(rec.Store) {
+			return c.identity.Node, ok
+		}
+	}
+	return node, ok
+}
+
+// readers implements remote.Network.Readers. It keeps the well nodes without a slow link in this node's region. If there are none, it
+// keeps those of the leaseholder's region.
 func (c *cluster) readers(nodes []keys.NodeID, leaseholder keys.NodeID) []keys.NodeID {
 	stores := c.store.Host().Liveness()
 	nodes = slices.DeleteFunc(nodes, func(n keys.NodeID) bool {
 		rec, ok := c.registry.Node(n)
-		return !ok || rec.State != liveness.Live || stores.StoreSilent(rec.Store) || stores.Health().Verdict(rec.Store).State != health.Well
+		return !ok || rec.State != liveness.Live || stores.StoreSilent(rec.Store) || stores.Health().Verdict(rec.Store).State != health.Well ||
+			stores.Health().HasSlowLink(rec.Store)
 	})
 	own, _ := c.registry.Node(c.identity.Node)
 	abroad := func(n keys.NodeID) bool {

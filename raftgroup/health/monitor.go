@@ -303,16 +303,28 @@ func (m *Monitor) Verdicts() map[keys.StoreID]Verdict {
 func (m *Monitor) SlowLinks() (links [][2]keys.StoreID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	suspects := func(a, b keys.StoreID) bool {
-		p := m.peers[a]
-		return p != nil && p.heard(m.now) && p.state != Sick && slices.Contains(p.report.Suspects, b)
-	}
 	for _, a := range slices.Sorted(maps.Keys(m.peers)) {
 		for _, b := range m.peers[a].report.Suspects {
-			if a < b && suspects(a, b) && suspects(b, a) {
+			if a < b && m.slowLinkLocked(a, b) {
 				links = append(links, [2]keys.StoreID{a, b})
 			}
 		}
 	}
 	return links
+}
+
+// HasSlowLink reports whether another store is at one end of a link in SlowLinks.
+func (m *Monitor) HasSlowLink(store keys.StoreID) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	p := m.peers[store]
+	return p != nil && slices.ContainsFunc(p.report.Suspects, func(other keys.StoreID) bool { return m.slowLinkLocked(store, other) })
+}
+
+func (m *Monitor) slowLinkLocked(a, b keys.StoreID) bool {
+	suspects := func(a, b keys.StoreID) bool {
+		p := m.peers[a]
+		return p != nil && p.heard(m.now) && p.state != Sick && slices.Contains(p.report.Suspects, b)
+	}
+	return suspects(a, b) && suspects(b, a)
 }
