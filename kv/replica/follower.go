@@ -123,7 +123,7 @@ func leaseUnit(key keys.Key) (unit uint32, ok bool) {
 	return unit, ok
 }
 
-// unitSpan returns the part of a leaseUnit that is in the range. ok is false if there is none.
+// unitSpan returns the keys that belong both to a unit (see leaseUnit) and to the range. ok is false if there are none.
 func unitSpan(d *kv.RangeDescriptor, unit uint32) (span keys.Span, ok bool) {
 	prefix := keys.TablePrefix(nil, unit)
 	if unit == snapshotsUnit {
