@@ -1,9 +1,8 @@
 package session
 
 import (
-	"strings"
-
 	"cmp"
+	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
