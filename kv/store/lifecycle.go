@@ -33,7 +33,6 @@ func (m machine) CreateSnapshot() (raftgroup.SnapshotSource, error) {
 
 // hooks connects a replica to the store.
 func (s *Store) hooks(h *handle) replica.Hooks {
-	leases := s.ReadLeases()
 	return replica.Hooks{
 		PrepareSplit:   s.prepareSplit,
 		AfterSplit:     s.afterSplit,
@@ -53,9 +52,9 @@ func (s *Store) hooks(h *handle) replica.Hooks {
 			}
 		},
 		SpillsChanged: func(r *replica.Replica) { s.queues.tidy.add(r.RangeID()) },
-		FollowerRead:  func(b *kv.Batch, rows int) { s.servedAsFollower(h, b, rows) },
-		MayGrant:      leases.mayGrant,
-		Recall:        leases.recall,
+		FollowerRead:  func(b *kv.Batch, rows int) { s.readLeases.served(h, b, rows) },
+		MayGrant:      s.readLeases.mayGrant,
+		Recall:        s.readLeases.recall,
 		Wait:          s.metrics.countWait,
 		Background: func(f func(context.Context, kv.Sender)) {
 			// Other nodes can send reads just before Start.

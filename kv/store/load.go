@@ -106,20 +106,6 @@ func (s *Store) served(h *handle, b *kv.Batch, rows, writeBytes int) {
 	}
 }
 
-// servedAsFollower implements replica.Hooks.FollowerRead.
-func (s *Store) servedAsFollower(h *handle, b *kv.Batch, rows int) {
-	s.metrics.FollowerReads.Add(1)
-	if len(b.Ops) == 0 || s.cfg.Unmetered.Contains(b.Ops[0].Key) {
-		return
-	}
-	m := &h.followerMeter
-	if !m.active.Load() {
-		s.loads.activateFollower(h)
-	}
-	m.batches.Add(1)
-	m.nanos.Add(int64(cost(b, rows, 0)))
-}
-
 func (l *loads) activateFollower(h *handle) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

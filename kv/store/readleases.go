@@ -21,6 +21,7 @@ const nearRoundTrip = 5 * time.Millisecond
 type ReadLeases struct {
 	replicas *table
 	metrics  *Metrics
+	loads    *loads
 	cfg      *Config
 	store    keys.StoreID
 	health   func() *health.Monitor
@@ -45,6 +46,20 @@ func (s *ReadLeases) HasReadLease(id keys.RangeID, key keys.Key) bool {
 	return h != nil && (h.leased.Load() || h.r.HasReadLease(key))
 }
 
+// served implements replica.Hooks.FollowerRead.
+func (s *ReadLeases) served(h *handle, b *kv.Batch, rows int) {
+	s.metrics.FollowerReads.Add(1)
+	if len(b.Ops) == 0 || s.cfg.Unmetered.Contains(b.Ops[0].Key) {
+		return
+	}
+	m := &h.followerMeter
+	if !m.active.Load() {
+		s.loads.activateFollower(h)
+	}
+	m.batches.Add(1)
+	m.nanos.Add(int64(cost(b, rows, 0)))
+}
+
 // mayGrant implements replica.Hooks.MayGrant. A holder must be near and well, because writes wait for it. A sick leaseholder grants
 // nothing, because its successor would have to wait for these leases.
 func (s *ReadLeases) mayGrant(d *kv.RangeDescriptor, to keys.NodeID) bool {
@@ -61,6 +76,4 @@ func (s *ReadLeases) recall(ctx context.Context, to keys.NodeID, b *kv.Batch) er
 }
 
 // ReadLeases returns the part of the store for read leases.
-func (s *Store) ReadLeases() *ReadLeases {
-	return &ReadLeases{&s.table, &s.metrics, &s.cfg, s.id.Store, func() *health.Monitor { return s.host.Liveness().Health() }, &s.cluster}
-}
+func (s *Store) ReadLeases() *ReadLeases { return &s.readLeases }

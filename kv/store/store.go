@@ -33,10 +33,11 @@ type Store struct {
 	locks   rangeLocks
 	metrics Metrics
 
-	cluster  atomic.Pointer[Cluster]
-	draining atomic.Bool
-	gossip   gossip
-	loads    loads
+	cluster    atomic.Pointer[Cluster]
+	draining   atomic.Bool
+	gossip     gossip
+	loads      loads
+	readLeases ReadLeases
 	// scarce has the stores that cannot accept new data, or nil if no disk is nearly full.
 	scarce atomic.Pointer[scarceSpace]
 	gc     collector
@@ -83,6 +84,10 @@ func Open(cfg Config) (*Store, error) {
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.followed.Store(cfg.Policies())
 	s.loads.init(id.Store)
+	s.readLeases = ReadLeases{
+		replicas: &s.table, metrics: &s.metrics, loads: &s.loads, cfg: &s.cfg, store: id.Store, cluster: &s.cluster,
+		health: func() *health.Monitor { return s.host.Liveness().Health() },
+	}
 	readers := max(1, runtime.GOMAXPROCS(0)/8) // for the work that reads whole ranges
 	s.queues.directory = newQueue("directory", 1, s.processDirectory)
 	s.queues.split = newQueue("split", 1, s.processSplit)
