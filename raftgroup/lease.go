@@ -303,7 +303,7 @@ func (g *Group) tick() {
 		if g.lettingGo == g.term {
 			idle = false
 			g.lettingGoTicks++
-			if g.lettingGoTicks >= 2*g.h.cfg.ElectionTicks {
+			if g.lettingGoTicks >= g.h.transferTicks() {
 				g.standAgain(g.term)
 				return
 			}

@@ -17,7 +17,7 @@ import (
 // A sick store transfers its leases itself, which clients hardly notice. It may be too slow for this. After deposeAfter, its followers
 // therefore refuse their support, and elect new leaders as if it had died.
 
-// deposeAfter is the time in which a sick store can transfer its leases. It spans two attempts.
+// deposeAfter is the time in which a sick store can transfer its leases.
 const deposeAfter = 2 * time.Second
 
 // Health returns the verdicts on all stores. Its owner must tell it the members of the cluster.

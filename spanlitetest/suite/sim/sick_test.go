@@ -251,6 +251,22 @@ func TestSickNode(t *testing.T) {
 	})
 }
 
+// TestLateTransfer pauses the timekeeper for longer than two election timeouts, again and again. Its transfer of range 1 must still take
+// only one election. All clocks become less certain while the range has no lease.
+func TestLateTransfer(t *testing.T) {
+	testcluster.Simulate(t, func(t *testing.T) {
+		w := newWard(t, 1, 5, nil)
+		pause(t.Context(), 12*time.Second)
+		first := w.c.Node(follower).Store().Replica(keys.MetaRangeID)
+		before := first.Lease().Term
+		sickness{in: paused, out: paused}.afflict(w.c.Net, timekeeper, w.others(timekeeper)...)
+		pause(t.Context(), reliefGoal)
+		require.Zero(t, w.leasesOn(timekeeper))
+		require.Equal(t, before+1, first.Lease().Term)
+		w.c.Net.Heal()
+	})
+}
+
 // TestRelapses makes a node sick in every other minute. It must get leases only after it has been well for longer.
 func TestRelapses(t *testing.T) {
 	testcluster.Simulate(t, func(t *testing.T) {
