@@ -167,7 +167,7 @@ func inUse(verb, table string) error {
 // checkIdle returns an error if a schema change affects a table that is in use or has pending deferred checks. For DROP, it does
 // not check whether tables are in use. The caller calls checkDropped after the change instead.
 func (d *ddl) checkIdle(st ast.Statement, used map[catalog.ID]string) error {
-	if !d.state.Txn.Deferred.Pending() && len(used) == 0 {
+	if !d.state.Txn.Deferred.PendingOnAny() && len(used) == 0 {
 		return nil
 	}
 	var names []ast.ObjectName

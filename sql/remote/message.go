@@ -21,7 +21,7 @@ import (
 
 const (
 	// version is the first byte of a request. An agent answers other versions with an empty message.
-	version = 2
+	version = 3
 	// payloadBytesMax limits a request, and the expected rows of an answer. The gateway reads larger results itself, in pages.
 	payloadBytesMax = 4 << 20
 	// answerBytesMax limits the answer for a whole statement whose estimate was too low. An answer delays all others on its connection.

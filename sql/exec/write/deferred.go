@@ -25,6 +25,9 @@ type Deferred struct {
 	uniques []uniqueCheck
 	// triggers are the pending events of deferred constraint triggers.
 	triggers []TriggerEvent
+	// nulls has each deferred foreign key for which a new row has NULL. PostgreSQL queues a check for such a row too. It cannot fail, so it
+	// only prevents changes of the table's definition.
+	nulls []tableConstraint
 	// all is the mode set by SET CONSTRAINTS ALL. named holds the modes set since then for single constraints, by OID.
 	all   deferral
 	named map[catalog.ID]deferral
@@ -33,6 +36,9 @@ type Deferred struct {
 	// running has the checks and triggers that the active calls of run have taken.
 	running []*Deferred
 }
+
+// tableConstraint identifies a constraint and its table.
+type tableConstraint struct{ table, constraint catalog.ID }
 
 // deferral is the mode of a deferrable constraint: when it is checked.
 type deferral uint8
@@ -64,12 +70,16 @@ func (d *Deferred) Pending() bool {
 // State.deferTrigger checks.
 func (d *Deferred) events() int { return len(d.checks) + len(d.actions) }
 
+// PendingOnAny reports whether PendingOn is true for some table.
+func (d *Deferred) PendingOnAny() bool { return d.Pending() || len(d.nulls) > 0 }
+
 // PendingOn reports whether there are pending checks or triggers of a table.
 func (d *Deferred) PendingOn(table catalog.ID) bool {
 	return slices.ContainsFunc(d.checks, func(c fkCheck) bool { return c.table.ID == table }) ||
 		slices.ContainsFunc(d.triggers, func(e TriggerEvent) bool { return e.Table.ID == table }) ||
 		slices.ContainsFunc(d.actions, func(a fkAction) bool { return a.w.Table.ID == table }) ||
 		slices.ContainsFunc(d.uniques, func(u uniqueCheck) bool { return u.w.Table.ID == table }) ||
+		slices.ContainsFunc(d.nulls, func(c tableConstraint) bool { return c.table == table }) ||
 		slices.ContainsFunc(d.running, func(taken *Deferred) bool { return taken.PendingOn(table) })
 }
 
@@ -80,15 +90,16 @@ func (d *Deferred) Reset() { *d = Deferred{voidable: d.voidable[:0]} }
 func (d *Deferred) Mark() Deferred {
 	m := *d
 	m.checks, m.actions, m.uniques = slices.Clip(m.checks), slices.Clip(m.actions), slices.Clip(m.uniques)
-	m.triggers, m.named = slices.Clip(m.triggers), maps.Clone(m.named)
+	m.triggers, m.nulls, m.named = slices.Clip(m.triggers), slices.Clip(m.nulls), maps.Clone(m.named)
 	return m
 }
 
 // Set implements SET CONSTRAINTS. If oids is nil, it applies to ALL.
 func (d *Deferred) Set(oids []catalog.ID, isDeferred bool) {
-	to := immediate
-	if isDeferred {
-		to = deferred
+	to := deferred
+	if !isDeferred {
+		to = immediate
+		takeUnless(&d.nulls, func(c *tableConstraint) bool { return oids != nil && !slices.Contains(oids, c.constraint) })
 	}
 	if oids == nil {
 		d.all, d.named = to, nil

@@ -158,7 +158,7 @@ func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
 		// for the lock on the row's old key, and would not find the new one. A deferred check also finds its row by the primary
 		// key.
 		if changed || w.changesPrimaryKey(old, row) {
-			if err := q.check(w, fk, row, !changed); err != nil {
+			if err := q.check(w, fk, row, old == nil, !changed); err != nil {
 				return err
 			}
 		}
@@ -172,7 +172,10 @@ func (w *writer) triggersOff() bool { return w.t.TriggersOff || w.r.Replica }
 
 // check queues the check of a row's reference. moved means that the row's primary key has changed and the reference has not. An
 // action of the same statement may still change the reference, so the check is skipped if the row changes again.
-func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, moved bool) error {
+func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row, inserted, moved bool) error {
+	if fk.NotEnforced {
+		return nil
+	}
 	var few [4]types.Datum
 	values, nulls := types.Row(few[:0]), 0
 	for i, n := range fk.Columns {
@@ -180,10 +183,13 @@ func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row
 			nulls++
 		}
 	}
-	if fk.NotEnforced || nulls == len(values) || nulls > 0 && !fk.MatchFull {
+	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
+	if nulls == len(values) || nulls > 0 && !fk.MatchFull {
+		if null := (tableConstraint{w.t.ID, fk.OID}); inserted && deferred && !slices.Contains(q.r.Deferred.nulls, null) {
+			q.r.Deferred.nulls = append(q.r.Deferred.nulls, null)
+		}
 		return nil
 	}
-	deferred := q.r.defers(fk.OID, fk.Deferrable, fk.Deferred)
 	c := fkCheck{turn: q.r.turnOf(foreignKeyTrigger), related: w.plan.Related, table: w.t, fk: fk, late: deferred || moved, moved: moved && !deferred}
 	if c.late || q.r.mayChangeWrittenRows() {
 		rowKey, err := w.codec.AppendRowKey(nil, row)

@@ -16,6 +16,7 @@ import (
 type Loan struct {
 	turn     int
 	voidable []catalog.ID
+	nulls    []tableConstraint
 }
 
 // Code encodes or decodes l.
@@ -23,6 +24,9 @@ func (l *Loan) Code(c *kv.Coder) {
 	kv.CodeInts(c, &l.turn)
 	for i := range kv.CodeList(c, &l.voidable) {
 		kv.CodeInts(c, &l.voidable[i])
+	}
+	for i := range kv.CodeList(c, &l.nulls) {
+		kv.CodeInts(c, &l.nulls[i].table, &l.nulls[i].constraint)
 	}
 }
 
@@ -32,12 +36,12 @@ func (d *Deferred) MayLend() bool {
 }
 
 // Lend describes s for another node. The result is valid until s changes.
-func (s *Session) Lend() Loan { return Loan{s.turn, s.Deferred.voidable} }
+func (s *Session) Lend() Loan { return Loan{s.turn, s.Deferred.voidable, s.Deferred.nulls} }
 
 // Resume continues from a Loan. added is a result of Rebuild, or zero.
 func (s *Session) Resume(l Loan, added Deferred) {
 	d := s.Deferred
-	s.turn, d.voidable = l.turn, slices.Clone(l.voidable)
+	s.turn, d.voidable, d.nulls = l.turn, slices.Clone(l.voidable), slices.Clone(l.nulls)
 	d.checks, d.actions, d.triggers = append(d.checks, added.checks...), append(d.actions, added.actions...), append(d.triggers, added.triggers...)
 }
 
