@@ -65,41 +65,39 @@ func (c *cluster) remoteNetwork() remote.Network {
 	return network
 }
 
-// statementNode implements remote.Network.Leaseholder. A statement stays on this node if the leaseholder has a slow link, because it may need
-// the other end of that link. For example, a snapshot at REPEATABLE READ needs range 1.
+// hasSlowLink reports whether another node has a slow link. Such a node gets no statements, because they may need the other end of that link.
+// For example, a snapshot at REPEATABLE READ needs range 1.
+func (c *cluster) hasSlowLink(node keys.NodeID) bool {
+	rec, known := c.registry.Node(node)
+	return known && c.store.Host().Liveness().Health().HasSlowLink(rec.Store)
+}
+
+// statementNode implements remote.Network.Leaseholder.
 func (c *cluster) statementNode(span keys.Span) (keys.NodeID, bool) {
 	node, ok := c.dist.Leaseholder(span)
-	if node != 0 && node != c.identity.Node {
-		if rec, known := c.registry.Node(node); known && c.store.Host().Liveness().Health().HasSlowLink(rec.Store) {
-			return c.identity.Node, ok
-		}
+	if node != 0 && node != c.identity.Node && c.hasSlowLink(node) {
+		node = c.identity.Node
 	}
 	return node, ok
 }
 
-// readers implements remote.Network.Readers. It keeps the well nodes without a slow link in this node's region. If there are none, it
-// keeps those of the leaseholder's region.
+// readers implements remote.Network.Readers. It keeps the well nodes of this node's region. If there are none, it keeps those of the
+// leaseholder's region, because localities do not show whether any other region is nearer.
 func (c *cluster) readers(nodes []keys.NodeID, leaseholder keys.NodeID) []keys.NodeID {
 	stores := c.store.Host().Liveness()
 	nodes = slices.DeleteFunc(nodes, func(n keys.NodeID) bool {
 		rec, ok := c.registry.Node(n)
-		return !ok || rec.State != liveness.Live || stores.StoreSilent(rec.Store) || stores.Health().Verdict(rec.Store).State != health.Well ||
-			stores.Health().HasSlowLink(rec.Store)
+		return !ok || rec.State != liveness.Live || stores.StoreSilent(rec.Store) || stores.Health().Verdict(rec.Store).State != health.Well || c.hasSlowLink(n)
 	})
-	own, _ := c.registry.Node(c.identity.Node)
-	abroad := func(n keys.NodeID) bool {
+	regionOf := func(n keys.NodeID) string {
 		rec, _ := c.registry.Node(n)
-		return rec.Locality.Region() != own.Locality.Region()
+		return rec.Locality.Region()
 	}
-	if slices.ContainsFunc(nodes, func(n keys.NodeID) bool { return !abroad(n) }) {
-		return slices.DeleteFunc(nodes, abroad)
+	region := regionOf(c.identity.Node)
+	if !slices.ContainsFunc(nodes, func(n keys.NodeID) bool { return regionOf(n) == region }) {
+		region = regionOf(leaseholder)
 	}
-	// Localities do not show which of two other regions is nearer. So only the region of the leaseholder is known to be as near.
-	holder, known := c.registry.Node(leaseholder)
-	return slices.DeleteFunc(nodes, func(n keys.NodeID) bool {
-		rec, _ := c.registry.Node(n)
-		return !known || rec.Locality.Region() != holder.Locality.Region()
-	})
+	return slices.DeleteFunc(nodes, func(n keys.NodeID) bool { return regionOf(n) != region })
 }
 
 // leave ends the membership of a gateway node that has no sessions any more. After a failure, the others wait for gatewaySilenceMax.

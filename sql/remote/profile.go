@@ -160,7 +160,7 @@ func (w watcher) reach(fingerprint uint64) reach {
 
 // codeOf returns footprint.code for a plan.
 func codeOf(p *plan.Physical) (code uint64) {
-	add := func(id catalog.ID) { code = (code ^ uint64(id)<<8 ^ uint64(p.Kind)) * 1099511628211 } // as in FNV-1a
+	add := func(id catalog.ID) { code = mix(code, uint64(id)<<8^uint64(p.Kind)) }
 	visit := func(n plan.PhysNode) {
 		plan.EachPhysExpr(n, func(e expr.Expr) {
 			expr.Walk(e, func(e expr.Expr) bool {

@@ -96,7 +96,7 @@ func footprintOf(c *query.Plan) *footprint {
 		f.result = append(f.result, column.Type)
 	}
 	for _, t := range slices.Concat(c.Params, f.result) {
-		f.signature = (f.signature ^ uint64(t.OID)) * 1099511628211 // as in FNV-1a
+		f.signature = mix(f.signature, uint64(t.OID))
 	}
 	if plain {
 		f.addAccesses(p)
@@ -110,6 +110,9 @@ func footprintOf(c *query.Plan) *footprint {
 	c.Footprint.Store(f)
 	return f
 }
+
+// mix adds a number to a hash, like a step of FNV-1a.
+func mix(hash, n uint64) uint64 { return (hash ^ n) * 1099511628211 }
 
 func (f *footprint) addAccesses(p *plan.Physical) {
 	f.accesses = accessesOf(p.Root)
