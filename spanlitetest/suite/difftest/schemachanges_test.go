@@ -186,6 +186,8 @@ var statementFaults = []struct {
 	{regexp.MustCompile(`^42703 @0 column "(\w+)" of relation`), `alter $1 drop (default|expression) ,.* drop $1`},
 	// It rebuilds the indexes of a column by dropping them, which it forbids for a partition's part of an index.
 	{regexp.MustCompile(`^2BP01 @0 cannot drop index \w+ because index`), `set expression`},
+	// For a new type, it adds the NOT NULL constraints again. A child's valid one then conflicts with the new copy of the parent's invalid one.
+	{regexp.MustCompile(`^55000 @0 incompatible NOT VALID constraint`), `alter \w+ type`},
 	// With a new type and a new expression in one statement, it looks up a constraint that it has already dropped for the rebuild.
 	{regexp.MustCompile(`^XX000 @0 cache lookup failed for constraint`), `type .* set expression|set expression .* type`},
 }
