@@ -29,6 +29,8 @@ const roundTripSchema = `
 	CREATE TABLE audit (id serial PRIMARY KEY, what int);
 	CREATE TABLE member (team int, person int, PRIMARY KEY (team, person));
 	INSERT INTO member SELECT g % 20, g FROM generate_series(1, 4000) g;
+	CREATE TABLE document (id int PRIMARY KEY, body text);
+	INSERT INTO document SELECT g, repeat('x', 5000) FROM generate_series(1, 100) g;
 	CREATE EXTENSION btree_gist;
 	CREATE TABLE booking (id int PRIMARY KEY, room int, during int4range, EXCLUDE USING gist (room WITH =, during WITH &&));
 	INSERT INTO booking SELECT -g, g, '[0,1)' FROM generate_series(0, 6) g;
@@ -106,6 +108,7 @@ var roundTripCases = []struct {
 	{"CREATE TABLE", "CREATE TABLE new# (id int PRIMARY KEY)", 7, 4},
 	{"CREATE TABLE with constraints", "CREATE TABLE wide# (id int PRIMARY KEY, a int NOT NULL DEFAULT 1, b int NOT NULL CHECK (b > a))", 7, 4},
 	{"ADD COLUMN", "ALTER TABLE plain ADD COLUMN c# int", 10, 5},
+	{"a check of 100 large values", "ALTER TABLE document ADD CHECK (body <> '#')", 15, 10},
 	{"a temporary table with one row", "CREATE TEMPORARY TABLE temp# AS SELECT 1", 0, 0},
 }
 

@@ -8,8 +8,8 @@ package backfill
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -48,36 +48,103 @@ func Scan(ctx context.Context, txn catalog.Txn, t *catalog.Table, wanted func(ca
 	if own, ok := txn.(interface{ IsTemporary([]byte) bool }); ok && !t.InRanges() && !own.IsTemporary(t.Span().Start) {
 		return catalog.ErrOtherTemp()
 	}
-	var ords []int
-	row := make(types.Row, len(t.Columns))
+	s := &scanner{txn: txn, t: t, codec: rowenc.Of(t), fn: fn}
 	for i := range t.Columns {
-		row[i] = types.Null
 		if c := &t.Columns[i]; !c.Dropped && wanted(c.Num) {
-			ords = append(ords, i)
+			s.ords = append(s.ords, i)
 		}
 	}
-	codec := rowenc.Of(t)
-	dec := codec.NewDecoder(&t.Primary, ords)
-	decode := func(key, value []byte) (err error) {
-		for i, ord := range ords {
-			if row[ord], err = dec.Datum(i, key, value); err != nil {
-				return fmt.Errorf("table %q: %w", t.Name, err)
-			}
-		}
-		return codec.LoadRow(ctx, txn, row)
+	s.decoder = s.codec.NewDecoder(&t.Primary, s.ords)
+	err := catalog.ScanAll(ctx, txn, rowenc.RowSpan(t), func(key, value []byte) error { return s.add(ctx, key, value) })
+	if err != nil {
+		return err
 	}
-	return catalog.ScanAll(ctx, txn, rowenc.RowSpan(t), func(key, value []byte) error {
-		err := decode(key, value)
-		// Each read of a catalog.Txn may see newer versions. So an external value counts as damaged only while its row is locked.
-		if e, ok := errors.AsType[*sqlstate.Error](err); ok && e.Code == sqlstate.DataCorrupted {
-			if value, ok, err = txn.Get(ctx, key, kv.LockShare); !ok || err != nil {
-				return err
-			}
-			err = decode(key, bytes.Clone(value))
+	return s.flush(ctx)
+}
+
+// A scanner loads the external values of several rows with one request. These are the limits of such a batch.
+const scanBatchRows, scanBatchBytes = 512, 4 << 20
+
+// scanner is the state of Scan.
+type scanner struct {
+	txn     catalog.Txn
+	t       *catalog.Table
+	codec   *rowenc.Codec
+	decoder *rowenc.Decoder
+	ords    []int
+	fn      func(types.Row) error
+
+	// The batch has the rows with these keys. values has all their columns, row after row. size includes the external values.
+	keys   [][]byte
+	values types.Row
+	size   int
+}
+
+// add appends a row to the batch. A row waits only if it or an earlier one has external values.
+func (s *scanner) add(ctx context.Context, key, value []byte) error {
+	waits := len(s.keys) > 0 || rowenc.HasReferences(value)
+	if waits {
+		key, value = bytes.Clone(key), bytes.Clone(value)
+		s.size += len(value) + s.decoder.ExternalSize(value)
+	}
+	for range s.t.Columns {
+		s.values = append(s.values, types.Null)
+	}
+	if err := s.decode(s.row(len(s.keys)), key, value); err != nil {
+		return err
+	}
+	if s.keys = append(s.keys, key); waits && len(s.keys) < scanBatchRows && s.size < scanBatchBytes {
+		return nil
+	}
+	return s.flush(ctx)
+}
+
+func (s *scanner) row(i int) types.Row {
+	n := len(s.t.Columns)
+	return s.values[i*n:][:n:n]
+}
+
+func (s *scanner) decode(row types.Row, key, value []byte) (err error) {
+	for i, ord := range s.ords {
+		if row[ord], err = s.decoder.Datum(i, key, value); err != nil {
+			return fmt.Errorf("table %q: %w", s.t.Name, err)
+		}
+	}
+	return nil
+}
+
+// flush loads the external values of the batch, and passes its rows on.
+func (s *scanner) flush(ctx context.Context) error {
+	loadErr := s.codec.LoadRow(ctx, s.txn, s.values)
+	if loadErr != nil && sqlstate.From(loadErr).Code != sqlstate.DataCorrupted {
+		return loadErr
+	}
+	for i, key := range s.keys {
+		row, exists := s.row(i), true
+		var err error
+		if loadErr != nil && slices.ContainsFunc(row, types.Datum.IsExternal) {
+			exists, err = s.readLocked(ctx, row, key)
+		}
+		if exists && err == nil {
+			err = s.fn(row)
 		}
 		if err != nil {
 			return err
 		}
-		return fn(row)
-	})
+	}
+	s.keys, s.values, s.size = s.keys[:0], s.values[:0], 0
+	return nil
+}
+
+// readLocked reads a row again whose external value was missing. Each read of a catalog.Txn may see newer versions, so such a value
+// counts as damaged only while its row is locked.
+func (s *scanner) readLocked(ctx context.Context, row types.Row, key []byte) (exists bool, err error) {
+	value, exists, err := s.txn.Get(ctx, key, kv.LockShare)
+	if !exists || err != nil {
+		return false, err
+	}
+	if err := s.decode(row, key, bytes.Clone(value)); err != nil {
+		return false, err
+	}
+	return true, s.codec.LoadRow(ctx, s.txn, row)
 }
