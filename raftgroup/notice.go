@@ -51,6 +51,9 @@ func (g *Group) holdBack(m *raftpb.Message) bool {
 	return true
 }
 
+// SendNotices makes a leader send the notices that it holds back. A follower is waiting to apply routine entries. It does not block.
+func (g *Group) SendNotices() { g.call(g.sendNotices) }
+
 // sendNotices sends the notices that were held back.
 func (g *Group) sendNotices() {
 	for i := range g.notices.held {

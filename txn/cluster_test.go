@@ -44,6 +44,7 @@ type group struct {
 }
 
 func (g *group) Lease() raftgroup.Lease                               { return *g.lease.Load() }
+func (g *group) SendNotices()                                         {}
 func (g *group) Wake()                                                {}
 func (g *group) TransferLeader(context.Context, keys.ReplicaID) error { return nil }
 func (g *group) ChangeMembers(context.Context, *raftgroup.Proposal, []raftgroup.MemberChange) error {

@@ -89,6 +89,7 @@ type Group interface {
 	Lease() raftgroup.Lease
 	ChangeMembers(ctx context.Context, p *raftgroup.Proposal, changes []raftgroup.MemberChange) error
 	TransferLeader(ctx context.Context, to keys.ReplicaID) error
+	SendNotices()
 	Wake()
 }
 

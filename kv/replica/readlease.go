@@ -159,6 +159,7 @@ func (r *Replica) grantReadLease(ctx context.Context, b *kv.Batch) error {
 	if err := g.extendBound(ctx); err != nil {
 		return err
 	}
+	r.group.Load().g.SendNotices() // the holder can use the answer only after it has applied the index in it
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if o.Found = h.leases[unit] == l && h.refusedUntil < r.cfg.Clock.Peek() && g.bound != 0 && r.grantor.Load() == g; o.Found {

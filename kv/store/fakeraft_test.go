@@ -292,7 +292,8 @@ func (g *fakeGroup) Stop() {
 	g.stopped = true
 }
 
-func (g *fakeGroup) Wake() { g.h.kick() }
+func (g *fakeGroup) SendNotices() {}
+func (g *fakeGroup) Wake()        { g.h.kick() }
 
 func (g *fakeGroup) Lease() raftgroup.Lease {
 	g.l.mu.Lock()

@@ -39,6 +39,7 @@ type fakeGroup struct {
 }
 
 func (g *fakeGroup) Lease() raftgroup.Lease { return *g.lease.Load() }
+func (g *fakeGroup) SendNotices()           {}
 func (g *fakeGroup) Wake()                  {}
 
 func (g *fakeGroup) TransferLeader(context.Context, keys.ReplicaID) error { return nil }

@@ -89,6 +89,22 @@ func TestFreshReadsAtFollowers(t *testing.T) {
 	})
 }
 
+// TestFollowerReadsRowAfterEachWrite reads only the row that is written, ten times for each write. The follower must keep its lease.
+func TestFollowerReadsRowAfterEachWrite(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := startNear(t, 3)
+		writer, reader := connect(t, c, 1), connect(t, c, 3)
+		becomesLocal(t, reader, pointRead)
+		const writes = 200
+		local := 0.0
+		for i := range writes {
+			exec(t, writer, pointWrite)
+			local += keepReading(t, reader, time.Duration(50+i%7)*time.Millisecond, pointRead)
+		}
+		require.Greater(t, local/writes, 0.85)
+	})
+}
+
 // TestHigherLevelsDoNotWait runs short blocks on all nodes. None of them may wait for a clock or a message.
 func TestHigherLevelsDoNotWait(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
