@@ -1,6 +1,7 @@
 package write
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -77,7 +78,7 @@ func (d *Deferred) PendingOnAny() bool { return d.Pending() || len(d.nulls) > 0 
 func (d *Deferred) PendingOn(table catalog.ID) bool {
 	return slices.ContainsFunc(d.checks, func(c fkCheck) bool { return c.table.ID == table }) ||
 		slices.ContainsFunc(d.triggers, func(e TriggerEvent) bool { return e.Table.ID == table }) ||
-		slices.ContainsFunc(d.actions, func(a fkAction) bool { return a.w.Table.ID == table }) ||
+		slices.ContainsFunc(d.actions, func(a fkAction) bool { return cmp.Or(a.partition, a.w.Table.ID) == table }) ||
 		slices.ContainsFunc(d.uniques, func(u uniqueCheck) bool { return u.w.Table.ID == table }) ||
 		slices.ContainsFunc(d.nulls, func(c tableConstraint) bool { return c.table == table }) ||
 		slices.ContainsFunc(d.running, func(taken *Deferred) bool { return taken.PendingOn(table) })

@@ -80,6 +80,8 @@ type fkAction struct {
 	w            *plan.TableWrite
 	in           catalog.InboundKey
 	old, updated types.Row
+	// partition is the row's own table if w is one of its ancestors, and the row has not moved. PostgreSQL queues the event there.
+	partition catalog.ID
 }
 
 // event returns the kind of change that an action makes to the referencing rows.
@@ -124,12 +126,15 @@ func (q *constraintQueue) queueOwnActions(c *change, row types.Row) error {
 
 // queueAncestorActions does the same for the partitioned tables above. For a common ancestor, a move is an update.
 func (q *constraintQueue) queueAncestorActions(c *change) (err error) {
-	n := c.from.w.plan
+	n, queued := c.from.w.plan, len(q.actions)
 	for i := 0; i < len(n.Above) && err == nil && !c.from.w.triggersOff(); i++ {
 		if t := n.Above[i].Table; len(t.Inbound) > 0 {
 			old, row := c.rowsIn(t)
 			err = q.queueActions(n.Related[t.ID], old, row)
 		}
+	}
+	for i := queued; i < len(q.actions) && (c.to == nil || c.to.w == c.from.w); i++ {
+		q.actions[i].partition = n.Table.ID
 	}
 	return err
 }

@@ -71,6 +71,14 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 		}
 	}
 	removeFromWholeRows(t, num)
+	// The foreign keys go before the indexes, because one of them may reference this very column.
+	for _, fk := range slices.Clone(t.ForeignKeys) {
+		if slices.Contains(fk.Columns, num) {
+			if err := DropForeignKey(x, t, fk); err != nil {
+				return err
+			}
+		}
+	}
 	for _, ix := range slices.Clone(t.Indexes) {
 		if ix.Uses(num) {
 			if err := dropKeyUsers(x, t, &ix, what, what, act.Cascade); err != nil {
@@ -85,13 +93,6 @@ func (a *Alteration) dropColumn(act *ast.AlterAction) error {
 		}
 	}
 	t.Checks = slices.DeleteFunc(t.Checks, func(k catalog.Check) bool { return slices.Contains(k.Expr.Columns, num) })
-	for _, fk := range slices.Clone(t.ForeignKeys) {
-		if slices.Contains(fk.Columns, num) {
-			if err := DropForeignKey(x, t, fk); err != nil {
-				return err
-			}
-		}
-	}
 	for seq := range catalog.Referring[*catalog.Sequence](x.Catalog, t.ID) {
 		if seq.OwnedBy == (catalog.ColumnRef{Table: t.ID, Column: num}) {
 			a.dropped = append(a.dropped, droppedSequence{seq, what, act.Cascade})

@@ -195,7 +195,7 @@ func (a *Alteration) replicaIdentity(act *ast.AlterAction) error {
 			}
 		}
 		for _, k := range ix.Columns {
-			if c := t.Column(k.Num); !c.NotNull {
+			if c := t.Column(k.Num); !c.RejectsNull() {
 				return sqlstate.New(sqlstate.WrongObjectType, "index %q cannot be used as replica identity because column %q is nullable", ix.Name, c.Name)
 			}
 		}

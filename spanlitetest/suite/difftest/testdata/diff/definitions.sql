@@ -310,3 +310,15 @@ begin;
 reindex (concurrently 1) table ro;
 rollback;
 drop table ro;
+
+-- A column takes a foreign key with it that references this same column.
+create table own_key (id int primary key references own_key, a int unique references own_key (a), b int references own_key (a));
+alter table own_key drop id;
+alter table own_key drop a;
+alter table own_key drop a cascade;
+select count(*) from pg_constraint where conrelid = 'own_key'::regclass;
+
+-- NOT NULL need not be validated for a replica identity.
+create table unproven (id int unique);
+alter table unproven add not null id not valid;
+alter table unproven replica identity using index unproven_id_key;

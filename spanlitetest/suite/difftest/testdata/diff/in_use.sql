@@ -317,3 +317,20 @@ rollback to s;
 set constraints all immediate;
 drop table null_refs;
 rollback;
+
+-- The deferred check for a removed key belongs to the partition of the row, or to the partitioned table if the row has moved.
+create table removed (id int primary key) partition by range (id);
+create table removed_low partition of removed for values from (0) to (10);
+create table removed_high partition of removed for values from (10) to (20);
+create table removed_refs (id int references removed initially deferred);
+insert into removed values (1);
+begin;
+delete from removed;
+create table removed_rest partition of removed default;
+create index on removed_high (id);
+create index on removed_low (id);
+rollback;
+begin;
+update removed set id = 11;
+create table removed_rest partition of removed default;
+rollback;
