@@ -86,9 +86,9 @@ type followedTable struct {
 	pause              time.Duration
 }
 
-// gains reports whether the lease has served enough reads for its recalls. The last recall does not count yet. It may block the very key that
+// worthRenewing reports whether the lease has served enough reads to pay for its recalls. The last recall does not count yet. It may block the very key that
 // clients read, and only a renewal ends the block.
-func (t *followedTable) gains() bool { return t.served >= readsPerRecall*(t.recalls-1) }
+func (t *followedTable) worthRenewing() bool { return t.served >= readsPerRecall*(t.recalls-1) }
 
 // block is a span that a write has recalled. The follower must not serve it before it has applied the write.
 type block struct {
@@ -350,12 +350,12 @@ func (r *Replica) maybeAskForLeaseLocked(unit uint32, t *followedTable, now hlc.
 	case t.asking || now < t.pausedUntil:
 		return
 	case left > readLeaseTime/2:
-		if !blocked || now.Sub(t.asked) < unblockAfter || !t.gains() {
+		if !blocked || now.Sub(t.asked) < unblockAfter || !t.worthRenewing() {
 			return
 		}
 	case t.wanted < demandMin:
 		return
-	case !t.gains():
+	case !t.worthRenewing():
 		t.pause = min(max(2*t.pause, pauseMin), pauseMax)
 		t.pausedUntil = now.Add(left + t.pause)
 		return
