@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/suite/difftest"
@@ -43,6 +44,31 @@ func TestRun(t *testing.T) {
 	left, err := os.ReadDir(data)
 	require.NoError(t, err)
 	require.Empty(t, left)
+}
+
+// TestSweep plants a slow statement. It compares two databases of PostgreSQL, and the second one has a slow reverse(text).
+func TestSweep(t *testing.T) {
+	bin, err := difftest.FindPostgres()
+	if err != nil || testing.Short() {
+		t.Skip("needs PostgreSQL 18 and some seconds")
+	}
+	server := &system{name: "PostgreSQL", isPostgres: true, cache: "32MB", connections: 10}
+	server.dir, err = os.MkdirTemp("", "bench-test-")
+	require.NoError(t, err)
+	defer func() { require.NoError(t, server.stop()) }()
+	require.NoError(t, server.startPostgres(t.Context(), bin, 1))
+	require.NoError(t, server.exec(t.Context(), "create database slow"))
+	slow, err := pgx.Connect(t.Context(), url(server.addrs[0], "slow"))
+	require.NoError(t, err)
+	defer slow.Close(t.Context())
+	require.NoError(t, execAll(t.Context(), slow, "alter function pg_catalog.reverse(text) rename to fast",
+		"create function reverse(text) returns text language sql as 'select max(md5($1 || g)) from generate_series(1, 30) g'"))
+
+	var out strings.Builder
+	require.NoError(t, run(t.Context(), []string{
+		"sweep", "--groups=sweep-function", `--only= reverse\(text`, url(server.addrs[0], database), url(server.addrs[0], "slow"),
+	}, &out))
+	require.Contains(t, out.String(), "| `sweep-function reverse(text)` | 0.")
 }
 
 // TestCells checks the medians and the direction of each ratio.

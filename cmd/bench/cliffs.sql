@@ -228,3 +228,91 @@ do $$ begin execute format('select n as c%s from part where day = 7 and id = 1',
 select sum(n) from part where id = 3;
 --- columns-of-one-table
 select column_name, data_type from information_schema.columns where table_name = 'part7';
+
+=== a small PL/pgSQL function for each row
+create function next(n int) returns int language plpgsql immutable as $$ begin return n + 1; end $$;
+--- small-function 1 0.5
+select sum(next(g)) from generate_series(1, 5000) g;
+
+=== any of three patterns under a trigram index
+create extension pg_trgm; create table doc(id int primary key, title text); insert into doc select g, md5(g::text) from generate_series(1, 20000) g; create index on doc using gin(title gin_trgm_ops);
+--- any-of-three-patterns 1 0.5
+select id from doc where title like any (array['%c4ca4%', '%c81e7%', '%eccbc%']);
+
+=== a join with the statistics of 600 tables
+select format('create table t%s(id int primary key, a text unique)', g) from generate_series(1, 600) g \gexec
+--- statistics-of-600-tables 1 0.5
+select count(*) from pg_class c join pg_namespace n on n.oid = c.relnamespace left join pg_stat_user_tables s on s.relid = c.oid where c.relkind = 'r' and n.nspname = 'public' and has_table_privilege(c.oid, 'select');
+
+=== a tenth of a table by time in the order of time
+create table event(id bigint primary key, at timestamptz, line text); insert into event select g, '2026-01-01'::timestamptz + g * interval '1 min', md5(g::text) from generate_series(1, 400000) g; create index on event(at);
+--- tenth-by-time 1 0.5
+select count(line) from (select line from event where at >= '2026-03-01' and at < '2026-03-29' order by at offset 0) s;
+
+=== sums of amounts with 18 decimals
+create table wallet(id int primary key, who int, amount numeric(38,18)); insert into wallet select g, g % 500, g * 7919::bigint % 100003 / 7.0 from generate_series(1, 50000) g;
+--- wide-amounts 1 0.5
+select who, sum(amount) from wallet group by 1;
+
+=== a member of an array column
+create table post(id int primary key, readers int[]); insert into post select g, array(select g * i * 31 % 20000 from generate_series(1, 20) i) from generate_series(1, 30000) g;
+--- member-of-array 1 0.5
+select count(*) from post where 77 = any (readers);
+
+=== an aggregate that joins arrays
+create aggregate joined(anycompatiblearray) (sfunc = array_cat, stype = anycompatiblearray);
+create table post as select array(select generate_series(g, g + 19)) readers from generate_series(1, 1000) g;
+--- joined-arrays 1 0.5
+select cardinality(joined(readers)) from post;
+
+=== deletes without an index on the foreign key
+create table parent(id int primary key); insert into parent select generate_series(1, 1050); create table child(id int primary key, parent int references parent); insert into child select g, g % 1000 + 1 from generate_series(1, 20000) g;
+--- delete-without-index 1 0.5
+begin;
+delete from parent where id > 1000;
+rollback;
+
+=== timestamp to timestamptz in UTC
+create table t(id int primary key, at timestamp); insert into t select g, '2026-01-01' from generate_series(1, 50000) g;
+--- timestamp-in-utc 1 0.5
+alter table t alter at type timestamptz;
+alter table t alter at type timestamp;
+
+=== the nearest points
+create table place(id int primary key, p point); insert into place select g, point(g * 7919::bigint % 1000, g * 104729::bigint % 997) from generate_series(1, 100000) g; create index on place using gist(p);
+--- nearest-points 1 0.5
+select id from place order by p <-> point(500, 500) limit 10;
+
+=== formatted dates and numbers
+create table t(id int primary key, at timestamptz, n numeric); insert into t select g, now() - g * interval '1 h', g / 3.0 from generate_series(1, 30000) g;
+--- formatted-values 1 0.5
+select max(to_char(at at time zone 'Europe/Berlin', 'YYYY-MM-DD HH24 MI') || to_char(n, '999G999D99')), sum(round(sqrt(n), 4)) from t;
+
+=== a table from a query with an index
+create table sale(id int primary key, who int, amount int); insert into sale select g, g % 20000, g % 97 from generate_series(1, 50000) g;
+--- table-from-query 1 0.5
+create table stage as select * from sale where amount > 10;
+create index on stage(who);
+drop table stage;
+
+=== a loop with an exception block
+create table t(id int primary key); insert into t select generate_series(1, 2000, 2);
+create function try() returns int language plpgsql as $$ declare n int := 0; begin for i in 1..1999 by 2 loop begin insert into t values (i); exception when unique_violation then n := n + 1; end; end loop; return n; end $$;
+--- exception-loop 1 0.5
+select try();
+
+=== a short REPEATABLE READ block
+create table t(id int primary key, n int); insert into t select g, 0 from generate_series(1, 1000) g;
+--- short-repeatable-read 1 0.5
+\set k random(1, 1000)
+begin isolation level repeatable read;
+select n from t where id = :k;
+commit;
+
+=== inserts without a wait for the disk
+create table log(id bigserial primary key, line text);
+--- inserts-without-sync 4 0.5
+begin;
+set local synchronous_commit = off;
+insert into log(line) values ('x');
+commit;

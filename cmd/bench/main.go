@@ -17,6 +17,7 @@
 //	migrations.go    the line of schema changes
 //	textsearch.go    the lines of full-text search
 //	vectors.go       the lines of vector search
+//	sweep.go         the sweep of costs, and "bench sweep" for servers that already run
 //	workload.go      "bench workload", which puts one load on servers that already run
 package main
 
@@ -69,6 +70,7 @@ func (c *config) suites() []suite {
 		c.searchSuites(),
 		c.vectorSuites(),
 		c.sustainedSuites(),
+		[]suite{sweepSuite()},
 	)
 }
 
@@ -113,6 +115,9 @@ func parseFlags(args []string) (*config, error) {
 func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(args) > 0 && args[0] == "workload" {
 		return runWorkload(ctx, args[1:], out)
+	}
+	if len(args) > 0 && args[0] == "sweep" {
+		return runSweep(ctx, args[1:], out)
 	}
 	c, err := parseFlags(args)
 	if err != nil {

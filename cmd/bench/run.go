@@ -31,6 +31,8 @@ type suite struct {
 	// clients is the number of connections that the servers must accept, if their default is too low.
 	clients int
 	means   []mean
+	// compare, if not nil, takes the place of the suite's only trial. It measures both systems, and prints the results.
+	compare func(ctx context.Context, other, ours *system, selected []line, out io.Writer) error
 }
 
 // mean is a further row with the geometric mean of the ratios of some lines, by the row's own metric. It needs all of them.
@@ -166,6 +168,9 @@ func (c *config) runSuite(ctx context.Context, s suite, out io.Writer) (err erro
 			return fmt.Errorf("prepare %s: %w", s.trials[0].lines[0].name, sys.explain(err))
 		}
 		fmt.Fprintf(c.progress, "%s is ready after %s\n", sys.name, formatSeconds(time.Since(start).Seconds()))
+	}
+	if s.compare != nil {
+		return s.compare(ctx, other, ours, s.trials[0].lines, out)
 	}
 	measured := map[string][2][]sample{}
 	for _, t := range s.trials {

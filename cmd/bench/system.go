@@ -24,6 +24,7 @@ const cacheSize = "2GB"
 // postgresSettings are the settings that differ from PostgreSQL's defaults. docs/benchmarks.md gives the reasons.
 var postgresSettings = []string{
 	"shared_buffers=" + cacheSize, "work_mem=64MB", "maintenance_work_mem=512MB", "max_wal_size=8GB", "random_page_cost=1.1", "jit=off",
+	"max_pred_locks_per_transaction=1024",
 }
 
 // quorumOfStandbys makes a commit wait for two of three copies, as in Raft.
