@@ -46,16 +46,19 @@ func (a UserAggregate) collated(collation types.OID) *UserAggregate {
 	return &a
 }
 
-// appends reports whether the step only appends an element to an array. Such a state grows in place. Copying it for each row
-// would take quadratic time.
-func (a *UserAggregate) appends() bool {
+// appends reports whether the step only appends the argument to an array. Such a state grows in place. Copying it for each row would take
+// quadratic time.
+func (a *UserAggregate) appends() Appending {
 	c, ok := a.Step.(*Call)
-	if !ok || !c.Fn.Appends {
-		return false
+	if !ok || c.Fn.Appends == 0 {
+		return 0
 	}
 	state, ok := c.Args[0].(*Param)
 	elem, ok2 := c.Args[1].(*Param)
-	return ok && ok2 && state.N == 1 && elem.N == 2
+	if !ok || !ok2 || state.N != 1 || elem.N != 2 {
+		return 0
+	}
+	return c.Fn.Appends
 }
 
 type userState struct {
@@ -69,7 +72,7 @@ type userState struct {
 
 type userStates struct {
 	a       *UserAggregate
-	appends bool
+	appends Appending
 	groups  []userState
 	row     []types.Datum
 	held    int64
@@ -119,8 +122,12 @@ func (s *userStates) Add(ec *EvalContext, group int, args []types.Datum) error {
 	if g.value.IsNull() && s.a.Strict {
 		return nil // once a strict function has returned NULL, the state stays NULL
 	}
-	if s.appends && !g.value.IsNull() && s.push(g, args[0]) {
+	switch {
+	case g.value.IsNull():
+	case s.appends == AppendsElement && s.push(g, args[0]):
 		return nil
+	case s.appends == AppendsArray && !args[0].IsNull() && isOneBased(args[0].ArrayDims()) && s.push(g, args[0].Array().Elems...):
+		return ec.Step(args[0].ArrayLen())
 	}
 	s.row = append(append(s.row[:0], g.value), args...)
 	d, err := evalWith(ec, s.a.Step, s.row)
@@ -162,16 +169,25 @@ func (s movingStates) Remove(ec *EvalContext, group int, args []types.Datum) (bo
 
 // push appends to the state's array in place, which is safe because the state owns it. Earlier results share the array but do not
 // see elements beyond their length. push returns false if the array has several dimensions or another lower bound than 1.
-func (s *userStates) push(g *userState, d types.Datum) bool {
+func (s *userStates) push(g *userState, more ...types.Datum) bool {
 	a := g.value.Array()
-	if len(a.Dims) > 1 || len(a.Dims) == 1 && a.Dims[0].Lower != 1 {
+	if !isOneBased(a.Dims) {
 		return false
 	}
-	d = d.Clone()
-	g.value = types.NewArrayDatum(types.NewArray(a.Elem, append(a.Elems, d)))
-	g.size += d.Size()
-	s.held += d.Size()
+	elems := a.Elems
+	for _, d := range more {
+		d = d.Clone()
+		elems = append(elems, d)
+		g.size += d.Size()
+		s.held += d.Size()
+	}
+	g.value = types.NewArrayDatum(types.NewArray(a.Elem, elems))
 	return true
+}
+
+// isOneBased reports whether an array is empty, or has one dimension that begins at 1.
+func isOneBased(dims []types.ArrayDim) bool {
+	return len(dims) == 0 || len(dims) == 1 && dims[0].Lower == 1
 }
 
 func (s *userStates) set(g *userState, d types.Datum) {

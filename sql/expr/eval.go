@@ -342,21 +342,21 @@ func (e *ScalarArray) Eval(ec *EvalContext, row types.Row) (types.Datum, error) 
 }
 
 func (e *ScalarArray) test(ec *EvalContext, l, r types.Datum) (types.Datum, error) {
-	elems := r.Array().Elems
-	if len(elems) == 0 {
+	n := r.ArrayLen()
+	if n == 0 {
 		return types.NewBool(e.All), nil
 	}
 	if l.IsNull() && !e.Op.Fn.NotStrict {
 		return types.Null, nil
 	}
-	if s := e.hashed(ec, r.Array()); s != nil && !l.IsNull() {
-		found := *s.set.slot(elems, l) != 0
-		if !found && s.hasNull {
-			return types.Null, nil
+	if e.searchesValue() && !l.IsNull() {
+		found, hasNull, err := e.search(ec, l, r)
+		if !found && hasNull || err != nil {
+			return types.Null, err
 		}
 		return types.NewBool(found != e.All), nil
 	}
-	if err := ec.Step(len(elems)); err != nil {
+	if err := ec.Step(n); err != nil {
 		return types.Null, err
 	}
 	var call *Call // of a user-defined function
@@ -364,7 +364,7 @@ func (e *ScalarArray) test(ec *EvalContext, l, r types.Datum) (types.Datum, erro
 		call = &Call{Fn: e.Op.Fn, Op: e.Op, T: types.Bool, Collation: e.Collation, Args: []Expr{&Const{T: e.Left.Type()}, &Const{T: e.Right.Type().Elem}}}
 	}
 	null := false
-	for _, el := range elems {
+	for _, el := range r.Array().Elems {
 		if el.IsNull() && !e.Op.Fn.NotStrict {
 			null = true
 			continue
@@ -502,7 +502,7 @@ func (e *Subscript) Eval(ec *EvalContext, row types.Row) (types.Datum, error) {
 	if e.Index[0].Slice {
 		return types.NewArrayDatum(d.Array().Slice(bounds)), nil
 	}
-	return d.Array().At(bounds), nil
+	return d.ArrayAt(bounds), nil
 }
 
 func (e *Subscript) jsonMember(ec *EvalContext, row types.Row, d types.Datum) (types.Datum, error) {

@@ -26,8 +26,9 @@ type Properties struct {
 
 	// NeverFails says that the function has a result for all arguments, unless it is too large. Comparisons do not need it.
 	NeverFails bool
-	// Appends says that the function returns its first argument, an array, with the second one at its end.
-	Appends bool
+	// Appends says whether the function returns its first argument, an array, with the second one at its end. A caller that owns the
+	// array can then extend it in place.
+	Appends Appending
 	// Ranks says that the function ranks a tsvector by the tsquery that follows it. It reads only the lexemes of this query, unless a
 	// further argument asks for the length of the document.
 	Ranks bool
@@ -119,3 +120,12 @@ func (o *Operator) Strategy() string {
 	}
 	return o.Name
 }
+
+// Appending is the type of Properties.Appends. The zero value means that the function does something else.
+type Appending uint8
+
+// The second argument is an element, or an array of them.
+const (
+	AppendsElement Appending = iota + 1
+	AppendsArray
+)

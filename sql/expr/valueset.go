@@ -44,39 +44,56 @@ const (
 
 // searchedArray is the array in which a ScalarArray has last searched. Arrays do not change, so the pointer identifies the values.
 type searchedArray struct {
-	array    *types.Array
+	array    types.Datum
 	searches int
 	set      valueSet
 	hasNull  bool
 }
 
-// hashed returns the set of an array for x = ANY (array) or x <> ALL (array). It returns nil if the caller must compare each element.
-func (e *ScalarArray) hashed(ec *EvalContext, a *types.Array) *searchedArray {
+// searchesValue reports whether e is x = ANY (array) or x <> ALL (array), and types.Equal decides it.
+func (e *ScalarArray) searchesValue() bool {
 	op := CmpEQ
 	if e.All {
 		op = CmpNE
 	}
-	if len(a.Elems) < hashArrayMin || e.Op.Compare != op || e.Op.Fn.Routine != nil {
-		return nil
+	if e.Op.Compare != op || e.Op.Fn.Routine != nil {
+		return false
 	}
+	family, elem := e.Left.Type().Family, e.Right.Type().Elem
+	return elem != nil && family == elem.Family && family != types.FamRecord
+}
+
+// search is like Datum.ArrayHas. It builds a hash set if it gets the same long array again and again.
+func (e *ScalarArray) search(ec *EvalContext, x, array types.Datum) (found, hasNull bool, _ error) {
+	if n := array.ArrayLen(); n >= hashArrayMin {
+		if s := e.hashed(ec, array); s != nil {
+			return *s.set.slot(array.Array().Elems, x) != 0, s.hasNull, nil
+		}
+		if err := ec.Step(n); err != nil {
+			return false, false, err
+		}
+	}
+	found, hasNull = array.ArrayHas(x)
+	return found, hasNull, nil
+}
+
+// hashed counts a search of an array. It returns the set of its elements, or nil if that has not paid yet.
+func (e *ScalarArray) hashed(ec *EvalContext, array types.Datum) *searchedArray {
 	s := ec.arrays[e]
 	if s == nil {
-		if family := e.Left.Type().Family; family != e.Right.Type().Elem.Family || family == types.FamRecord {
-			return nil
-		}
 		if ec.arrays == nil {
 			ec.arrays = make(map[*ScalarArray]*searchedArray)
 		}
 		s = &searchedArray{}
 		ec.arrays[e] = s
 	}
-	if s.array != a {
-		*s = searchedArray{array: a}
+	if !s.array.SameArray(array) {
+		*s = searchedArray{array: array}
 	}
 	s.searches++
 	if s.searches == hashArraySearches {
-		s.set = newValueSet(a.Elems, len(a.Elems))
-		s.hasNull = slices.ContainsFunc(a.Elems, types.Datum.IsNull)
+		elems := array.Array().Elems
+		s.set, s.hasNull = newValueSet(elems, len(elems)), slices.ContainsFunc(elems, types.Datum.IsNull)
 	}
 	if s.set == nil {
 		return nil

@@ -131,7 +131,7 @@ func (x *interpreter) assignment(st *plpgsql.Assign) error {
 // appended returns the variable of a target and the new element, if p appends one to this plainArray. Otherwise it returns nil.
 func (x *interpreter) appended(target *plpgsql.Target, p Plan) (*variable, expr.Expr) {
 	call, _ := simpleExpression(p.Physical()).(*expr.Call)
-	if call == nil || !call.Fn.Appends || len(target.Path) > 0 {
+	if call == nil || call.Fn.Appends != expr.AppendsElement || len(target.Path) > 0 {
 		return nil, nil
 	}
 	v, _ := x.variable(target.Variable)

@@ -21,6 +21,9 @@ func AppendBinary(dst []byte, t *T, d Datum) []byte { return appendBinary(dst, t
 func appendBinary(dst []byte, t *T, d Datum, e *textEncoder) []byte {
 	switch {
 	case t.Elem != nil:
+		if s := d.storedArray(); s != nil && e == nil && s.Elem.OID == t.Elem.OID {
+			return append(dst, s.data...)
+		}
 		return appendArrayBinary(dst, t, d.Array(), e)
 	case t.Domain != nil, t.Like != nil:
 		return appendBinary(dst, t.Form(), d, e)

@@ -17,7 +17,7 @@ import (
 type Datum struct {
 	p   unsafe.Pointer // bytes, *apd.Decimal, *Interval, *Array, *Record, *Range, *Multirange
 	n   int64          // the number, or the length of the bytes at p
-	x   int32          // numeric: scale; timetz: time zone
+	x   int32          // numeric: scale; timetz: time zone; array: 1 if p is a *storedArray
 	fam Family
 }
 
@@ -202,8 +202,28 @@ func (d Datum) TimeTZ() TimeTZ {
 
 // Array returns a value of FamArray. Callers must not change it.
 func (d Datum) Array() *Array {
+	if s := d.storedArray(); s != nil {
+		s.decode()
+	}
+	return d.arrayHeader()
+}
+
+// arrayHeader is like Array, but the caller must not read Elems.
+func (d Datum) arrayHeader() *Array {
 	d.fam.expect(FamArray)
 	return (*Array)(d.p)
+}
+
+// storedArray returns nil unless d is a result of StoredArray.
+func (d Datum) storedArray() *storedArray {
+	if d.fam != FamArray || d.x == 0 {
+		return nil
+	}
+	return (*storedArray)(d.p)
+}
+
+func newStoredArrayDatum(s *storedArray) Datum {
+	return Datum{p: unsafe.Pointer(s), x: 1, fam: FamArray}
 }
 
 // Record returns a value of FamRecord. Callers must not change it.
@@ -239,6 +259,9 @@ func (d Datum) Clone() Datum {
 	case d.fam.byteHeld():
 		return NewBytesOf(d.fam, longbytes.Clone(d.Bytes()))
 	case d.fam == FamArray:
+		if s := d.storedArray(); s != nil {
+			return s.clone()
+		}
 		a := d.Array()
 		c := *a
 		c.Elems = make([]Datum, len(a.Elems))
@@ -284,6 +307,9 @@ func (d Datum) Size() int64 {
 	case FamInterval:
 		return datumSize + int64(unsafe.Sizeof(Interval{}))
 	case FamArray:
+		if s := d.storedArray(); s != nil { // this includes the decoded form, so that the size never changes
+			return datumSize + int64(unsafe.Sizeof(*s)) + int64(len(s.data)) + int64(s.dim[0].Len)*datumSize
+		}
 		a := d.Array()
 		size := datumSize + int64(unsafe.Sizeof(*a))
 		for _, e := range a.Elems {

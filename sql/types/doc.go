@@ -29,7 +29,7 @@
 //	FamJSONB     the flat format drawn in jsonb.go
 //	FamCitext    text that is compared without regard to case
 //	FamInet      inet, cidr: prefix length and address bytes (inet.go)
-//	FamArray     *Array
+//	FamArray     *Array, whose elements may still be in their stored form (storedarray.go)
 //	FamRecord    *Record
 //	FamRange     *Range, FamMultirange *Multirange (range.go)
 //

@@ -112,7 +112,7 @@ func (d Datum) Large() (p *byte, n int64) {
 		if d.n >= LargeBytes {
 			return (*byte)(d.p), d.n
 		}
-	case d.fam == FamArray:
+	case d.fam == FamArray && d.storedArray() == nil:
 		if e := d.Array().Elems; len(e) >= int(LargeBytes/datumSize) {
 			return (*byte)(unsafe.Pointer(unsafe.SliceData(e))), int64(cap(e)) * datumSize
 		}
@@ -160,7 +160,7 @@ func (m *Meter) Keep(d Datum, args ...Datum) error {
 	if slices.ContainsFunc(args, func(a Datum) bool { return a.p == d.p && a.n >= d.n }) {
 		return nil
 	}
-	if d.fam == FamArray {
+	if d.fam == FamArray && d.storedArray() == nil {
 		if err := m.RoomForParts(d.Array().Elems); err != nil {
 			return err
 		}

@@ -63,21 +63,52 @@ func numericFromBig(c *apd.BigInt, scale int32) Numeric {
 	return Numeric{scale: scale, big: d}
 }
 
+// NumericFromMagnitude returns the number whose coefficient has the given big-endian magnitude. It does not keep the slice.
+func NumericFromMagnitude(magnitude []byte, negative bool, scale int32) Numeric {
+	var c apd.BigInt
+	if c.SetBytes(magnitude); negative {
+		c.Neg(&c)
+	}
+	return numericFromBig(&c, scale)
+}
+
+// AppendMagnitude appends the magnitude of a finite number's coefficient, in big-endian order.
+func (v Numeric) AppendMagnitude(dst []byte) []byte {
+	c, start := &v.Decimal().Coeff, len(dst)
+	dst = append(dst, make([]byte, (c.BitLen()+7)/8)...)
+	c.FillBytes(dst[start:])
+	return dst
+}
+
+// smallPowers has the powers of ten that most computations need. They are immutable.
+var smallPowers = func() (powers [80]big.Int) {
+	powers[0].SetInt64(1)
+	for i := 1; i < len(powers); i++ {
+		powers[i].Mul(&powers[i-1], big.NewInt(10))
+	}
+	return powers
+}()
+
 // bigPow10 returns 10^n as a new number.
 func bigPow10(n int) *apd.BigInt {
 	if n < len(pow10) {
 		return apd.NewBigInt(pow10[n])
 	}
+	if n < len(smallPowers) {
+		return new(apd.BigInt).SetMathBigInt(&smallPowers[n])
+	}
 	return new(apd.BigInt).Exp(apd.NewBigInt(10), apd.NewBigInt(int64(n)), nil)
 }
 
 // bigCoef returns the signed coefficient as a new number.
-func (v Numeric) bigCoef() *apd.BigInt {
+func (v Numeric) bigCoef() *apd.BigInt { return v.coefIn(new(apd.BigInt)) }
+
+// coefIn sets c to the signed coefficient, and returns c. bigCoef is inlined, so its number can stay on the stack of its caller.
+func (v Numeric) coefIn(c *apd.BigInt) *apd.BigInt {
 	if v.big == nil {
-		return apd.NewBigInt(v.coef)
+		return c.SetInt64(v.coef)
 	}
-	c := new(apd.BigInt).Set(&v.big.Coeff)
-	if v.big.Negative {
+	if c.Set(&v.big.Coeff); v.big.Negative {
 		c.Neg(c)
 	}
 	return c

@@ -63,18 +63,26 @@ func (v Numeric) SqrtTo(scale int) (Numeric, error) {
 // intSqrt returns the floor of the square root of n. big.Int.Sqrt needs many divisions of full length, which cannot be cancelled.
 // This function begins Newton's iteration with the root of the upper half of n, so it needs only two or three.
 func intSqrt(n *big.Int) *big.Int {
-	if n.BitLen() < 1024 {
-		return new(big.Int).Sqrt(n)
+	var root *big.Int
+	switch {
+	case n.Sign() == 0:
+		return new(big.Int)
+	case n.BitLen() < 200: // a float has the first 50 bits of the root
+		k := uint(max(0, n.BitLen()-99) / 2)
+		upper, _ := new(big.Int).Rsh(n, 2*k).Float64()
+		root = big.NewInt(int64(math.Sqrt(upper)) + 2)
+		root.Lsh(root, k)
+	default:
+		k := uint(n.BitLen() / 4)
+		root = intSqrt(new(big.Int).Rsh(n, 2*k))
+		root.Lsh(root.Add(root, big.NewInt(1)), k)
 	}
-	k := uint(n.BitLen() / 4)
-	root := intSqrt(new(big.Int).Rsh(n, 2*k))
-	root.Lsh(root.Add(root, big.NewInt(1)), k) // above the result, so the iteration descends to it
-	for {
-		next := new(big.Int).Quo(n, root)
+	// The estimate is above the result, so the iteration descends to it.
+	for next, rest := new(big.Int), new(big.Int); ; root, next = next, root {
+		next.QuoRem(n, root, rest)
 		if next.Rsh(next.Add(next, root), 1).Cmp(root) >= 0 {
 			return root
 		}
-		root = next
 	}
 }
 

@@ -14,6 +14,9 @@ import (
 func bitsOf(digits int) uint { return uint(float64(digits)*math.Log2(10)) + 8 }
 
 func mathPow10(n int) *big.Int {
+	if n >= 0 && n < len(smallPowers) {
+		return new(big.Int).Set(&smallPowers[n])
+	}
 	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(n)), nil)
 }
 

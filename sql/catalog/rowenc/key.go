@@ -433,7 +433,10 @@ func skipValue(b []byte, t *types.T, kind keyKind, desc bool) (int, error) {
 func skipEscaped(b []byte, desc bool) (int, error) {
 	zero, end := flipOf(desc), 0x01^flipOf(desc)
 	for i := 0; ; {
-		j := bytes.IndexByte(b[i:], zero)
+		j := 0
+		if i == len(b) || b[i] != zero { // zeros often come in runs
+			j = bytes.IndexByte(b[i:], zero)
+		}
 		if j < 0 || i+j+1 >= len(b) {
 			return 0, errTruncated
 		}
@@ -557,8 +560,16 @@ func decodeKey(b []byte, t *types.T, kind keyKind, desc bool) (types.Datum, int,
 }
 
 func unescape(b []byte) []byte {
-	if bytes.IndexByte(b, 0) < 0 {
+	first := bytes.IndexByte(b, 0)
+	if first < 0 {
 		return b
 	}
-	return bytes.ReplaceAll(b, []byte{0x00, 0xff}, []byte{0x00})
+	// Binary values, such as points, have many zeros. A loop is several times faster for them than bytes.ReplaceAll.
+	out := append(make([]byte, 0, len(b)), b[:first]...)
+	for i := first; i < len(b); i++ {
+		if out = append(out, b[i]); b[i] == 0 && i+1 < len(b) && b[i+1] == 0xff {
+			i++
+		}
+	}
+	return out
 }

@@ -132,7 +132,8 @@ func fixedFloat(b []byte) float64 {
 // These are the first bytes of stored numerics.
 const (
 	numericSmall = 0 // scale (uvarint), coefficient (varint)
-	numericText  = 1
+	numericText  = 1 // the text; only NaN and the infinities are written in this way
+	numericWide  = 2 // scale (uvarint), 1 if negative and otherwise 0, magnitude of the coefficient (big-endian)
 )
 
 // appendVariable appends a value of a variable type.
@@ -147,7 +148,11 @@ func appendVariable(dst []byte, t *types.T, d types.Datum) []byte {
 			dst = binary.AppendUvarint(dst, uint64(scale))
 			return binary.AppendVarint(dst, coef)
 		}
-		return v.AppendText(append(dst, numericText))
+		if !v.IsFinite() {
+			return v.AppendText(append(dst, numericText))
+		}
+		dst = binary.AppendUvarint(append(dst, numericWide), uint64(v.Scale()))
+		return v.AppendMagnitude(append(dst, byte(max(0, -v.Sign()))))
 	case types.FamRecord:
 		return appendRecord(dst, t, d.Record())
 	case types.FamArray:
@@ -166,6 +171,9 @@ func appendVariable(dst []byte, t *types.T, d types.Datum) []byte {
 	return types.AppendBinary(dst, t, d)
 }
 
+// defaultSettings has no Meter, so all goroutines can share it.
+var defaultSettings = types.DefaultSettings()
+
 // getVariable decodes a value of a variable type. Byte slices refer to the memory of b.
 func getVariable(b []byte, t *types.T) (types.Datum, error) {
 	switch t.Family {
@@ -173,6 +181,9 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 		return types.NewBytesOf(t.Family, b), nil
 	case types.FamNumeric:
 		if v, ok := getSmallNumeric(b); ok {
+			return types.NewNumeric(v), nil
+		}
+		if v, ok := getWideNumeric(b); ok {
 			return types.NewNumeric(v), nil
 		}
 		if len(b) > 1 && b[0] == numericText {
@@ -184,7 +195,10 @@ func getVariable(b []byte, t *types.T) (types.Datum, error) {
 	if isNested(b, t) {
 		return new(expansion).getAny(b, t)
 	}
-	return types.ParseBinary(t, b, types.DefaultSettings())
+	if d, ok := types.StoredArray(t, b); ok {
+		return d, nil
+	}
+	return types.ParseBinary(t, b, defaultSettings)
 }
 
 // getSmallNumeric decodes a numeric that begins with numericSmall. It returns false for all other bytes.
@@ -198,6 +212,18 @@ func getSmallNumeric(b []byte) (types.Numeric, bool) {
 	}
 	coef, m := binary.Varint(b[1+n:])
 	return types.NumericFromParts(coef, int32(scale)), m > 0 && 1+n+m == len(b)
+}
+
+// getWideNumeric is like getSmallNumeric for numericWide.
+func getWideNumeric(b []byte) (types.Numeric, bool) {
+	if len(b) == 0 || b[0] != numericWide {
+		return types.Numeric{}, false
+	}
+	scale, n := binary.Uvarint(b[1:])
+	if n <= 0 || scale > math.MaxInt32 || len(b) < n+3 {
+		return types.Numeric{}, false
+	}
+	return types.NumericFromMagnitude(b[n+2:], b[n+1] != 0, int32(scale)), true
 }
 
 // appendAny appends a value of any type. The length must be stored separately.

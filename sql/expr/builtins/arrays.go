@@ -27,7 +27,7 @@ var errNotOneDim = sqlstate.New(sqlstate.DataException, "argument must be empty 
 // arrayAppend adds an element at the end of an array, or at its front. The lower bound stays, and a NULL array counts as empty.
 func arrayAppend(ec *ctx, c *expr.Call, arr, elem datum, front bool) (datum, error) {
 	out := &types.Array{Elem: elemOf(c), Dims: []types.ArrayDim{{Len: 1, Lower: 1}}}
-	if arr.IsNull() || len(arr.Array().Elems) == 0 {
+	if arr.IsNull() || arr.ArrayLen() == 0 {
 		out.Elems = []datum{elem}
 		return newArray(out), nil
 	}
@@ -108,24 +108,35 @@ func arrayCat(ec *ctx, x, y datum) (datum, error) {
 }
 
 // arrayContains reports whether a contains each element of b.
-func arrayContains(ec *ctx, a, b *types.Array) (datum, error) {
-	for _, x := range b.Elems {
-		if err := ec.Step(len(a.Elems)); err != nil {
+func arrayContains(ec *ctx, a, b datum) (datum, error) {
+	for x := range b.ArrayElems() {
+		if err := ec.Step(a.ArrayLen()); err != nil {
 			return null, err
 		}
-		if x.IsNull() || !slices.ContainsFunc(a.Elems, func(y datum) bool { return !y.IsNull() && types.Equal(x, y) }) {
+		if !hasElement(a, x) {
 			return types.False, nil
 		}
 	}
 	return types.True, nil
 }
 
-func arrayOverlaps(ec *ctx, a, b *types.Array) (datum, error) {
-	for _, x := range a.Elems {
-		if err := ec.Step(len(b.Elems)); err != nil {
+// hasElement is false for NULL.
+func hasElement(array, x datum) (found bool) {
+	if !x.IsNull() {
+		found, _ = array.ArrayHas(x)
+	}
+	return found
+}
+
+func arrayOverlaps(ec *ctx, a, b datum) (datum, error) {
+	if a.ArrayLen() > b.ArrayLen() { // the inner loop is the faster one
+		a, b = b, a
+	}
+	for x := range a.ArrayElems() {
+		if err := ec.Step(b.ArrayLen()); err != nil {
 			return null, err
 		}
-		if !x.IsNull() && slices.ContainsFunc(b.Elems, func(y datum) bool { return !y.IsNull() && types.Equal(x, y) }) {
+		if hasElement(b, x) {
 			return types.True, nil
 		}
 	}
@@ -243,7 +254,7 @@ func arrayFill(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 func arrayFunctions() []*expr.Function {
 	dim := func(f func(types.ArrayDim) int64) func(*ctx, datum, datum) (datum, error) {
 		return func(_ *ctx, a, b datum) (datum, error) {
-			dims, n := a.Array().Dims, b.Int()
+			dims, n := a.ArrayDims(), b.Int()
 			if n < 1 || n > int64(len(dims)) {
 				return null, nil
 			}
@@ -267,14 +278,14 @@ func arrayFunctions() []*expr.Function {
 		fn2("array_lower", int4, anyarray, int4, dim(func(d types.ArrayDim) int64 { return int64(d.Lower) })),
 		fn2("array_upper", int4, anyarray, int4, dim(func(d types.ArrayDim) int64 { return int64(d.Lower+d.Len) - 1 })),
 		fn1("array_ndims", int4, anyarray, func(_ *ctx, a datum) (datum, error) {
-			if n := len(a.Array().Dims); n > 0 {
+			if n := len(a.ArrayDims()); n > 0 {
 				return types.NewInt(int64(n)), nil
 			}
 			return null, nil
 		}),
 		fn1("array_dims", text, anyarray, func(_ *ctx, a datum) (datum, error) {
 			var b strings.Builder
-			for _, d := range a.Array().Dims {
+			for _, d := range a.ArrayDims() {
 				b.WriteString("[" + strconv.Itoa(int(d.Lower)) + ":" + strconv.Itoa(int(d.Lower+d.Len-1)) + "]")
 			}
 			if b.Len() == 0 {
@@ -282,10 +293,10 @@ func arrayFunctions() []*expr.Function {
 			}
 			return str(b.String()), nil
 		}),
-		fn1("cardinality", int4, anyarray, func(_ *ctx, a datum) (datum, error) { return types.NewInt(int64(len(a.Array().Elems))), nil }),
-		nullable(with(expr.Properties{Appends: true}, fnC("array_append", anycompatiblearr, args(anycompatiblearr, anycompatible), appendFn))),
+		fn1("cardinality", int4, anyarray, func(_ *ctx, a datum) (datum, error) { return types.NewInt(int64(a.ArrayLen())), nil }),
+		nullable(with(expr.Properties{Appends: expr.AppendsElement}, fnC("array_append", anycompatiblearr, args(anycompatiblearr, anycompatible), appendFn))),
 		nullable(fnC("array_prepend", anycompatiblearr, args(anycompatible, anycompatiblearr), prependFn)),
-		nullable(fn2("array_cat", anycompatiblearr, anycompatiblearr, anycompatiblearr, arrayCat)),
+		nullable(with(expr.Properties{Appends: expr.AppendsArray}, fn2("array_cat", anycompatiblearr, anycompatiblearr, anycompatiblearr, arrayCat))),
 		nullable(collated(expr.MatchesElements, "", fnN("array_position", int4, args(anycompatiblearr, anycompatible), arrayPosition))),
 		nullable(collated(expr.MatchesElements, "", fnN("array_position", int4, args(anycompatiblearr, anycompatible, int4), arrayPosition))),
 		nullable(collated(expr.MatchesElements, "", fn2("array_positions", types.Int4Array, anycompatiblearr, anycompatible, func(_ *ctx, a, b datum) (datum, error) {
@@ -340,7 +351,7 @@ func arrayOperators() []*expr.Operator {
 	appends := nullableOp(op2C("||", anycompatiblearr, anycompatible, anycompatiblearr, func(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 		return arrayAppend(ec, c, a[0], a[1], false)
 	}))
-	appends.Fn.Appends = true
+	appends.Fn.Appends = expr.AppendsElement
 	return []*expr.Operator{
 		nullableOp(op2("||", anycompatiblearr, anycompatiblearr, anycompatiblearr, arrayCat)),
 		appends,
@@ -348,13 +359,13 @@ func arrayOperators() []*expr.Operator {
 			return arrayAppend(ec, c, a[1], a[0], true)
 		})),
 		commutes("<@", opWith(matches, op2("@>", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
-			return arrayContains(ec, a.Array(), b.Array())
+			return arrayContains(ec, a, b)
 		}))),
 		commutes("@>", opWith(matches, op2("<@", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
-			return arrayContains(ec, b.Array(), a.Array())
+			return arrayContains(ec, b, a)
 		}))),
 		commutes("&&", opWith(matches, op2("&&", anyarray, anyarray, boolean, func(ec *ctx, a, b datum) (datum, error) {
-			return arrayOverlaps(ec, a.Array(), b.Array())
+			return arrayOverlaps(ec, a, b)
 		}))),
 	}
 }

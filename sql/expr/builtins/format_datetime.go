@@ -2,6 +2,7 @@ package builtins
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 
@@ -62,8 +63,14 @@ func quotedText(f string, i int) (text string, end int) {
 	return string(b), min(i+1, len(f))
 }
 
-// parseTemplate splits a template for dates and times into fields and literal text.
+var timeTemplates templateCache[[]dtToken]
+
+// parseTemplate splits a template for dates and times into fields and literal text. The caller must not change the result.
 func parseTemplate(m *types.Meter, f string) ([]dtToken, error) {
+	return timeTemplates.get(m, f, splitTemplate)
+}
+
+func splitTemplate(m *types.Meter, f string) ([]dtToken, error) {
 	var out []dtToken
 	if err := m.Room(2 * dtTokenBytes * int64(len(f))); err != nil {
 		return nil, err
@@ -199,6 +206,21 @@ func valueOfInterval(i types.Interval) dtValue {
 	return v
 }
 
+// writePadded writes n like the format %0*d, which takes several times longer.
+func writePadded(b *strings.Builder, n int64, width int) {
+	var buf [20]byte
+	text := strconv.AppendInt(buf[:0], n, 10)
+	zeros := width - len(text)
+	if n < 0 {
+		b.WriteByte('-')
+		text = text[1:]
+	}
+	for range zeros {
+		b.WriteByte('0')
+	}
+	b.Write(text)
+}
+
 // printTemplate implements to_char for times and intervals.
 func printTemplate(m *types.Meter, f string, v dtValue) (string, error) {
 	var b strings.Builder
@@ -206,7 +228,9 @@ func printTemplate(m *types.Meter, f string, v dtValue) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, t := range tokens {
+	b.Grow(len(f) + 8)
+	for i := range tokens {
+		t := &tokens[i]
 		if err := m.Step(200); err != nil {
 			return "", err
 		}
@@ -221,7 +245,7 @@ func printTemplate(m *types.Meter, f string, v dtValue) (string, error) {
 			if n < 0 && width > 0 && t.field != "DD" && t.field != "DDD" {
 				width++ // for the sign
 			}
-			fmt.Fprintf(&b, "%0*d", width, n)
+			writePadded(&b, n, width)
 			if t.ordinal != 0 {
 				s := ordinalSuffix(n)
 				if t.ordinal == 'T' {

@@ -31,8 +31,19 @@ type numberTemplate struct {
 
 var errSigns = sqlstate.New(sqlstate.SyntaxError, "cannot use \"S\" and \"PL\"/\"MI\"/\"SG\"/\"PR\" together")
 
-// parseNumberTemplate splits a template for numbers into tokens, and counts its positions for digits.
+var numberTemplates templateCache[*numberTemplate]
+
+// parseNumberTemplate splits a template for numbers into tokens, and counts its positions for digits. The caller may change the fields of the
+// result, but not the elements of toks.
 func parseNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
+	shared, err := numberTemplates.get(m, f, splitNumberTemplate)
+	if err != nil {
+		return nil, err
+	}
+	return new(*shared), nil
+}
+
+func splitNumberTemplate(m *types.Meter, f string) (*numberTemplate, error) {
 	t := &numberTemplate{zeroFrom: -1}
 	afterV := false
 	has := func(i int, w string) bool { return len(f)-i >= len(w) && strings.EqualFold(f[i:i+len(w)], w) }

@@ -165,7 +165,7 @@ func seriesTime(tz bool) func(*ctx, *expr.Call, []datum) (expr.SetIter, error) {
 
 func subscripts(_ *ctx, _ *expr.Call, a []datum) (expr.SetIter, error) {
 	dim := a[1].Int()
-	dims := a[0].Array().Dims
+	dims := a[0].ArrayDims()
 	if dim < 1 || dim > int64(len(dims)) {
 		return newSliceIter(nil), nil
 	}
