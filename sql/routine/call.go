@@ -24,7 +24,7 @@ func (x *interpreter) endTransaction(st *plpgsql.EndTransaction) error {
 			return err
 		}
 	}
-	x.simple = nil
+	x.simple = expr.EvalContext{}
 	return x.host.End(st.Commit, st.Chain)
 }
 

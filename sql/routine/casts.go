@@ -15,7 +15,7 @@ type castKey struct{ from, to types.OID }
 // castPlan returns the plan that converts its parameter from one type to another. The result has no type modifier.
 func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 	key := castKey{from.OID, to.OID}
-	if p := r.casts[key]; p != nil && r.host.Fresh(p) {
+	if p := r.cached.casts[key]; p != nil && r.host.Fresh(p) {
 		return p, nil
 	}
 	pc := r.host.PlanContext()
@@ -25,7 +25,7 @@ func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	remember(&r.casts, key, p)
+	remember(&r.cached.casts, key, p)
 	return p, nil
 }
 

@@ -1,7 +1,9 @@
 package routine
 
 import (
+	"cmp"
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -10,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/sqlstate"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
 	"github.com/spanlite/spanlite/sql/syntax/token"
@@ -21,10 +24,14 @@ import (
 type program struct {
 	*plpgsql.Routine
 	plans []slot
+	// typeNames has the parsed types of the declarations that have run.
+	typeNames map[*plpgsql.Variable]*ast.TypeName
+	// qualifiedName is the function's name with its parameter types. It is empty until the first error needs it.
+	qualifiedName string
 }
 
 func newProgram(r *plpgsql.Routine) *program {
-	return &program{Routine: r, plans: make([]slot, r.Slots)}
+	return &program{Routine: r, plans: make([]slot, r.Slots), typeNames: map[*plpgsql.Variable]*ast.TypeName{}}
 }
 
 // slot contains the plan of a statement for certain settings (Host.PlanKey) and types of the variables.
@@ -41,7 +48,7 @@ type interpreter struct {
 	*Runner
 	ec *expr.EvalContext
 	*program
-	// name is used in messages. function is nil for a DO block.
+	// name is used in messages. If it is empty, they have qualifiedName. function is nil for a DO block.
 	name     string
 	function *catalog.Function
 	// collation is that of the call. It applies to the variables without a COLLATE clause.
@@ -50,7 +57,7 @@ type interpreter struct {
 	vars []binding
 	// params is the number of parameters, which are the first of vars.
 	params int
-	found  *variable
+	found  variable
 	// outputs are the OUT parameters, which form the result.
 	outputs []*variable
 	// result is the result type, or nil. If the function returns a set, rows is called for each row.
@@ -62,8 +69,9 @@ type interpreter struct {
 	trigger bool
 	// handled is the error whose handler is running.
 	handled *sqlstate.Error
-	// simple is the context for expressions that read no table. values are the variables of the current statement.
-	simple *expr.EvalContext
+	// simple is the context for expressions that read no table. Its Ctx is nil until one needs it. values are the variables of the current
+	// statement.
+	simple expr.EvalContext
 	values []types.Datum
 	// steps counts statements and iterations of loops.
 	steps uint
@@ -72,6 +80,37 @@ type interpreter struct {
 	// line and doing are the line and the kind of the current statement, for the context of errors.
 	line  int
 	doing string
+}
+
+// frame is the memory for one call of a function. Allocating it would take longer than a small function runs, so the Runner reuses it.
+type frame struct {
+	interpreter interpreter
+	parameters  []variable
+}
+
+// spareFramesMax bounds the memory that a deep recursion leaves behind.
+const spareFramesMax = 8
+
+// takeFrame returns a frame with the given number of parameters. Only the interpreter's Runner is set.
+func (r *Runner) takeFrame(parameters int) (fr *frame) {
+	if last := len(r.spareFrames) - 1; last >= 0 {
+		fr, r.spareFrames = r.spareFrames[last], r.spareFrames[:last]
+	} else {
+		fr = new(frame)
+	}
+	fr.interpreter.Runner, fr.parameters = r, slices.Grow(fr.parameters, parameters)[:parameters]
+	return fr
+}
+
+// returnFrame clears a frame, so that it keeps no values alive.
+func (r *Runner) returnFrame(fr *frame) {
+	if x := &fr.interpreter; len(r.spareFrames) < spareFramesMax {
+		clear(fr.parameters)
+		clear(x.vars[:cap(x.vars)])
+		clear(x.values[:cap(x.values)])
+		*x, fr.parameters = interpreter{vars: x.vars[:0], values: x.values[:0]}, fr.parameters[:0]
+		r.spareFrames = append(r.spareFrames, fr)
+	}
 }
 
 // flow describes how a statement has ended, which determines the next statement.
@@ -105,16 +144,19 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 	if err != nil {
 		return types.Null, err
 	}
-	name, _ := ec.Settings.Names.RegName(types.Regprocedure, types.OID(f.ID))
-	x := &interpreter{Runner: r, ec: ec, program: p, name: name, function: f, rows: rows, collation: c.Collation}
+	fr := r.takeFrame(len(f.Params))
+	defer r.returnFrame(fr)
+	x := &fr.interpreter
+	x.ec, x.program, x.function, x.rows, x.collation = ec, p, f, rows, c.Collation
 	if f.Result.OID != types.OIDVoid || rows != nil { // a polymorphic result or the element of a set can be void too
 		x.result = c.T
 	}
 	if f.Procedure { // CALL has an argument for each OUT parameter
 		args = inputsOf(f, args)
 	}
-	for _, p := range f.Params {
-		v := &variable{declared: p.Name, t: p.Type}
+	for i := range f.Params {
+		p, v := &f.Params[i], &fr.parameters[i]
+		v.declared, v.t = p.Name, p.Type
 		if p.Input() {
 			in := len(x.vars)
 			v.value = args[in]
@@ -152,8 +194,8 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 
 // programOf returns the program of a function, with plans for the types of the arguments.
 func (r *Runner) programOf(f *catalog.Function, c *expr.Call) (*program, error) {
-	key, _ := r.keyOf(f, c)
-	if p := r.programs[key]; p != nil {
+	key := r.keyOf(f, c)
+	if p := r.cached.programs[key]; p != nil {
 		return p, nil
 	}
 	code, err := Parse(f, r.host.EvalContext().Settings)
@@ -161,7 +203,7 @@ func (r *Runner) programOf(f *catalog.Function, c *expr.Call) (*program, error) 
 		return nil, err
 	}
 	p := newProgram(code)
-	remember(&r.programs, key, p)
+	remember(&r.cached.programs, key, p)
 	return p, nil
 }
 
@@ -227,8 +269,8 @@ func (x *interpreter) run() (types.Datum, error) {
 			x.mem.Close()
 		}
 	}()
-	x.found = &variable{declared: "found", t: types.Bool, value: types.NewBool(false)}
-	x.vars = append(x.vars, binding{"found", "", x.found})
+	x.found = variable{declared: "found", t: types.Bool, value: types.NewBool(false)}
+	x.vars = append(x.vars, binding{"found", "", &x.found})
 	if x.function != nil { // its name qualifies the parameters and the special variables
 		for i := range x.vars {
 			x.vars[i].label = x.function.Name
@@ -293,7 +335,11 @@ func (x *interpreter) withContext(err error) error {
 	if !ok {
 		return err
 	}
-	where := "PL/pgSQL function " + x.name
+	if x.name == "" && x.qualifiedName == "" {
+		name, _ := x.ec.Settings.Names.RegName(types.Regprocedure, types.OID(x.function.ID))
+		x.qualifiedName = cmp.Or(name, x.function.Name) // the function may have dropped itself
+	}
+	where := "PL/pgSQL function " + cmp.Or(x.name, x.qualifiedName)
 	switch {
 	case strings.HasPrefix(x.doing, "during "):
 		where += " line " + strconv.Itoa(x.line) + " " + x.doing

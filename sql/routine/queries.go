@@ -208,18 +208,18 @@ func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum)
 
 // evaluateSimple evaluates the simpleExpression of a plan, or a part of it.
 func (x *interpreter) evaluateSimple(p Plan, e expr.Expr, params []types.Datum) (types.Datum, error) {
-	if x.simple == nil {
-		x.simple = x.ec.Nested(nil)
+	if x.simple.Ctx == nil {
+		x.simple = *x.ec.Nested(nil)
 	}
-	x.host.UpdateNested(x.simple)
+	x.host.UpdateNested(&x.simple)
 	x.simple.Params = params
 	if !p.Physical().Traits.Any(expr.CallsSession | expr.ChecksDomain) {
-		d, err := e.Eval(x.simple, nil)
+		d, err := e.Eval(&x.simple, nil)
 		return d.Clone(), err
 	}
 	d := types.Null
 	err := x.asQuery(x.volatile(), p, func() (err error) {
-		d, err = e.Eval(x.simple, nil)
+		d, err = e.Eval(&x.simple, nil)
 		return err
 	})
 	return d.Clone(), err

@@ -15,15 +15,24 @@ import (
 
 // Runner runs the routines of a session and keeps their plans. One goroutine uses it at a time.
 type Runner struct {
-	host     *Host
-	bodies   map[bodyKey]*sqlBody
-	programs map[bodyKey]*program
-	triggers map[triggerKey]*triggerProgram
-	casts    map[castKey]Plan
+	host   *Host
+	cached caches
+	// spareFrames is the memory of calls that have ended.
+	spareFrames []*frame
 	// suspended has the queries of the running loops and set functions.
 	suspended []*source
 	// unnamedCursors counts the cursors that were opened without a name.
 	unnamedCursors int
+}
+
+// caches has the maps that remember fills.
+type caches struct {
+	bodies   map[bodyKey]*sqlBody
+	programs map[bodyKey]*program
+	triggers map[triggerKey]*triggerProgram
+	casts    map[castKey]Plan
+	// signatures has the results of signatureOf, which takes longer than a small function.
+	signatures map[callTypes]string
 }
 
 var (
@@ -36,7 +45,7 @@ func NewRunner(host *Host) *Runner { return &Runner{host: host} }
 
 // Forget drops all plans. The session calls it when a transaction that has changed the catalog rolls back, because later versions
 // of the changed functions and tables will get the same version numbers.
-func (r *Runner) Forget() { r.bodies, r.programs, r.triggers, r.casts = nil, nil, nil, nil }
+func (r *Runner) Forget() { r.cached = caches{} }
 
 // cacheMax is the maximum size of each map of a Runner.
 const cacheMax = 128
@@ -50,18 +59,39 @@ type bodyKey struct {
 	plan      string
 }
 
-// keyOf returns the key of the plans for a call, and the types of its arguments.
-func (r *Runner) keyOf(f *catalog.Function, c *expr.Call) (key bodyKey, args []*types.T) {
-	var names strings.Builder
+// keyOf returns the key of the plans for a call.
+func (r *Runner) keyOf(f *catalog.Function, c *expr.Call) bodyKey {
+	return bodyKey{id: f.ID, version: f.Version, args: r.signature(f, c), collation: c.Collation, plan: r.host.PlanKey()}
+}
+
+// callTypes identifies the types of a call with few arguments. A key with the call itself would keep its constants alive.
+type callTypes struct {
+	function catalog.ID
+	result   *types.T
+	args     [6]*types.T
+}
+
+// signature is like signatureOf, but remembers the result.
+func (r *Runner) signature(f *catalog.Function, c *expr.Call) string {
+	key := callTypes{function: f.ID, result: c.T}
+	if len(c.Args) > len(key.args) {
+		return signatureOf(f, c)
+	}
 	for i, a := range c.Args {
-		if f.Procedure && len(c.Args) > len(f.Inputs()) && !f.Params[i].Input() {
-			continue
-		}
-		if f.Standard != 0 { // CREATE FUNCTION has determined the collations of such a body
-			args = append(args, a.Type().WithCollation(0))
-		} else {
-			args = append(args, collated(a.Type(), c.Collation))
-		}
+		key.args[i] = a.Type()
+	}
+	signature, ok := r.cached.signatures[key]
+	if !ok {
+		signature = signatureOf(f, c)
+		remember(&r.cached.signatures, key, signature)
+	}
+	return signature
+}
+
+// signatureOf names the types of the arguments and of the result of a call.
+func signatureOf(f *catalog.Function, c *expr.Call) string {
+	var names strings.Builder
+	for _, a := range inputArguments(f, c) {
 		names.WriteString(a.Type().String() + ",")
 	}
 	names.WriteString(c.T.String())
@@ -70,7 +100,32 @@ func (r *Runner) keyOf(f *catalog.Function, c *expr.Call) (key bodyKey, args []*
 			names.WriteString("," + f.Type.String())
 		}
 	}
-	return bodyKey{id: f.ID, version: f.Version, args: names.String(), collation: c.Collation, plan: r.host.PlanKey()}, args
+	return names.String()
+}
+
+// inputArguments leaves out the arguments that a CALL has for OUT parameters.
+func inputArguments(f *catalog.Function, c *expr.Call) (args []expr.Expr) {
+	if !f.Procedure || len(c.Args) <= len(f.Inputs()) {
+		return c.Args
+	}
+	for i, a := range c.Args {
+		if f.Params[i].Input() {
+			args = append(args, a)
+		}
+	}
+	return args
+}
+
+// parameterTypes returns the types that the parameters of an SQL body have in a call.
+func parameterTypes(f *catalog.Function, c *expr.Call) (params []*types.T) {
+	for _, a := range inputArguments(f, c) {
+		if f.Standard != 0 { // CREATE FUNCTION has determined the collations of such a body
+			params = append(params, a.Type().WithCollation(0))
+		} else {
+			params = append(params, collated(a.Type(), c.Collation))
+		}
+	}
+	return params
 }
 
 // collated returns t with a collation, unless that is 0 or the type has no texts. t may be nil.

@@ -94,7 +94,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 		}
 		s, p, err := r.use(f, b, i, args)
 		if p == nil && err == nil { // a table has changed since the statement was planned
-			clear(r.bodies)
+			clear(r.cached.bodies)
 			if err := r.checkArguments(f, c); err != nil {
 				return nil, nil, err
 			}
@@ -165,7 +165,7 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, s *parser.Stateme
 	defer r.host.EvalContext().Suspend()()
 	defer r.host.EnterBlock()()
 	own := Arguments{Scope: bind.ScopeOf(f)}
-	_, own.Types = r.keyOf(f, c)
+	own.Types = parameterTypes(f, c)
 	for _, a := range args {
 		own.Values = append(own.Values, a.Clone()) // a cursor keeps them after the call
 	}
@@ -228,8 +228,8 @@ func (r *Runner) resultRow(ec *expr.EvalContext, b *sqlStatement, in types.Row) 
 
 // bodyOf returns the body of a function for a call.
 func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (b *sqlBody, err error) {
-	key, argTypes := r.keyOf(f, c)
-	if b := r.bodies[key]; b != nil && b.result.SameShape(c.T) && slices.EqualFunc(b.args, argTypes, (*types.T).SameShape) &&
+	key, argTypes := r.keyOf(f, c), parameterTypes(f, c)
+	if b := r.cached.bodies[key]; b != nil && b.result.SameShape(c.T) && slices.EqualFunc(b.args, argTypes, (*types.T).SameShape) &&
 		!slices.ContainsFunc(b.statements, func(s *sqlStatement) bool { return s != nil && !r.host.Fresh(s.plan) }) {
 		return b, nil
 	}
@@ -246,7 +246,7 @@ func (r *Runner) bodyOf(f *catalog.Function, c *expr.Call) (b *sqlBody, err erro
 		}
 	}
 	b.statements = make([]*sqlStatement, len(b.asts))
-	remember(&r.bodies, key, b)
+	remember(&r.cached.bodies, key, b)
 	return b, nil
 }
 

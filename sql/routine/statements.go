@@ -538,7 +538,7 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 				}
 			}
 			t := types.NewRecord(columns)
-			rec := &types.Record{Fields: row}
+			rec := &types.Record{Fields: row, Types: make([]*types.T, 0, len(columns)), Names: make([]string, 0, len(columns))}
 			for _, c := range columns {
 				rec.Types, rec.Names = append(rec.Types, c.Type), append(rec.Names, c.Name)
 			}

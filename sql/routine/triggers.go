@@ -245,7 +245,7 @@ func (r *Runner) describe(t *catalog.Table, g *catalog.Trigger, event catalog.Tr
 // programOfTrigger returns the program of a trigger's function with the plans of the session.
 func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catalog.Function) (*triggerProgram, error) {
 	key := triggerKey{function: f.ID, functionV: f.Version, table: t.ID, tableV: t.Version, trigger: g.OID, plan: r.host.PlanKey()}
-	if c := r.triggers[key]; c != nil {
+	if c := r.cached.triggers[key]; c != nil {
 		return c, nil
 	}
 	code, err := Parse(f, r.host.EvalContext().Settings)
@@ -284,7 +284,7 @@ func (r *Runner) programOfTrigger(t *catalog.Table, g *catalog.Trigger, f *catal
 		c.xmin = mentions(source, "xmin")
 	}
 	c.program = newProgram(code)
-	remember(&r.triggers, key, c)
+	remember(&r.cached.triggers, key, c)
 	return c, nil
 }
 

@@ -118,11 +118,14 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 	case d.LikeRow != nil:
 		return x.rowType(d.LikeRow)
 	}
-	name, err := parser.ParseType(d.Type)
-	if err != nil {
-		return nil, err
+	if x.typeNames[d] == nil {
+		name, err := parser.ParseType(d.Type)
+		if err != nil {
+			return nil, err
+		}
+		x.typeNames[d] = name
 	}
-	t, err := bind.ResolveType(x.ec.Ctx, x.host.Catalog(), name)
+	t, err := bind.ResolveType(x.ec.Ctx, x.host.Catalog(), x.typeNames[d])
 	if err == nil && t.OID != types.OIDRecord && (t.Kind == 'p' || t.IsArray() && t.Elem.Kind == 'p') {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable \"%s\" has pseudo-type %s", d.Name, t.Plain())
 	}
@@ -293,11 +296,16 @@ func (x *interpreter) convert(d types.Datum, from, to *types.T) (types.Datum, er
 	return fn(settings, d, from, to, false)
 }
 
+// newRecord returns an empty record with room for n fields.
+func newRecord(n int) *types.Record {
+	return &types.Record{Types: make([]*types.T, 0, n), Fields: make([]types.Datum, 0, n), Names: make([]string, 0, n)}
+}
+
 func (x *interpreter) convertRecord(r *types.Record, to *types.T) (types.Datum, error) {
 	if len(to.Fields) == 0 {
 		return types.NewRecordDatum(r), nil
 	}
-	out := &types.Record{}
+	out := newRecord(len(to.Fields))
 	for i, f := range to.Fields {
 		v := types.Null
 		if i < len(r.Fields) {
@@ -363,7 +371,7 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		if t.Family != types.FamRecord {
 			return types.Null, sqlstate.New(sqlstate.SyntaxError, "\"%s.%s\" is not a known variable", v.declared, step.Field)
 		}
-		rec := &types.Record{}
+		rec := newRecord(len(t.Fields))
 		found := false
 		for i, f := range t.Fields {
 			value := types.Null

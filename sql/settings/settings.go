@@ -67,10 +67,7 @@ func New() *Set {
 
 // Lookup returns the variable with a name. Case does not matter.
 func Lookup(name string) (*Variable, bool) {
-	name = canonicalName(name)
-	i, ok := slices.BinarySearchFunc(table, name, func(v Variable, n string) int {
-		return strings.Compare(strings.ToLower(v.Name), n)
-	})
+	i, ok := positions[canonicalName(name)]
 	if !ok {
 		return nil, false
 	}

@@ -114,6 +114,17 @@ var table = func() []Variable {
 	return all
 }()
 
+// positions has the position of each variable in table, by its name in lower case.
+var positions = positionsIn(table)
+
+func positionsIn(table []Variable) map[string]int {
+	m := make(map[string]int, len(table))
+	for i := range table {
+		m[strings.ToLower(table[i].Name)] = i
+	}
+	return m
+}
+
 // Note says that a variable exists only for compatibility with PostgreSQL. It is empty if the variable has an effect.
 func (v *Variable) Note() string {
 	switch {
@@ -146,6 +157,7 @@ func Register(variables []Variable) {
 		i, _ := slices.BinarySearchFunc(table, v, compareNames)
 		table = slices.Insert(table, i, v)
 	}
+	positions = positionsIn(table)
 }
 
 // placementVariable returns the variable for an option of placement policies. Package schemachange checks the values.
