@@ -26,8 +26,8 @@ type Deferred struct {
 	uniques []uniqueCheck
 	// triggers are the pending events of deferred constraint triggers.
 	triggers []TriggerEvent
-	// nulls has each deferred foreign key for which a new row has NULL. PostgreSQL queues a check for such a row too. It cannot fail, so it
-	// only prevents changes of the table's definition.
+	// nulls has the deferred foreign keys whose check was skipped, because a new row had NULL. PostgreSQL queues a check for such a row
+	// too. The list only makes ALTER TABLE and TRUNCATE fail as they do there.
 	nulls []tableConstraint
 	// all is the mode set by SET CONSTRAINTS ALL. named holds the modes set since then for single constraints, by OID.
 	all   deferral
@@ -128,6 +128,7 @@ func (d *Deferred) defers(oid catalog.ID, deferrable, initially bool) bool {
 
 // Check runs all checks and triggers, at commit. The triggers may defer more of them.
 func (d *Deferred) Check(r *State) error {
+	d.nulls = nil
 	for d.Pending() {
 		if err := d.run(r, &Deferred{all: immediate}); err != nil {
 			return err

@@ -599,10 +599,14 @@ func (q *constraintQueue) tryEachReference(
 	var err error
 	span := keys.Span{Start: prefix, End: keys.PrefixEnd(prefix)}
 	if x == nil {
-		x, span = &child.Primary, rowenc.RowSpan(child)
-	} else if page, ahead, err = q.pageAhead(child, fk, x, prefix, limit == 1 && !fk.Period); err != nil {
-		return err
+		span = rowenc.RowSpan(child)
 	}
+	if x != nil || !fk.Period {
+		if page, ahead, err = q.pageAhead(child, fk, x, span.Start, limit == 1 && !fk.Period); err != nil {
+			return err
+		}
+	}
+	x = cmp.Or(x, &child.Primary)
 	row := make(types.Row, len(child.Columns))
 	refers := func(key, value []byte) (bool, error) {
 		err := q.r.DecodeKeys(child, row, key, value, oneOf(fk.Columns))

@@ -2,13 +2,16 @@ package write
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/exec/run"
+	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
 
@@ -25,6 +28,8 @@ type actionBatch struct {
 	at int
 	// pages is nil, or has an element for each action.
 	pages []referencePage
+	// onlyRemoves says that the actions cannot add a reference, so their own writes leave the pages valid. scanAhead sets it.
+	onlyRemoves bool
 }
 
 // referencePage is a page of the search for the rows that refer to a key.
@@ -44,6 +49,8 @@ const (
 	referencePageBytes = 8 << 10
 	// lockAheadRows is the number of rows after which a round locks those of no further action.
 	lockAheadRows = 4096
+	// scannedRowsMax is the number of rows in a page of scanAhead.
+	scannedRowsMax = 256
 )
 
 // runActions runs a batch of actions.
@@ -65,7 +72,7 @@ func (b *actionBatch) like(i int) bool {
 }
 
 // pageAhead returns the first page of the running action's search, which begins at prefix. It returns false if the page has not been
-// read in advance. firstOnly says that the action needs only one row.
+// read in advance. firstOnly says that the action needs only one row. x is nil if no index serves the search.
 func (q *constraintQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, prefix []byte, firstOnly bool) (referencePage, bool, error) {
 	b := &q.batch
 	if b.pages == nil || !b.pages[b.at].asked {
@@ -75,7 +82,7 @@ func (q *constraintQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey
 	}
 	page := b.pages[b.at]
 	b.pages[b.at] = referencePage{asked: true, readAt: page.readAt}
-	return page, bytes.Equal(page.span.Start, prefix) && !q.r.WithWrites().MayHaveWritten(page.span, page.seq), nil
+	return page, bytes.Equal(page.span.Start, prefix) && (b.onlyRemoves || !q.r.WithWrites().MayHaveWritten(page.span, page.seq)), nil
 }
 
 // searchAhead reads the first pages of the running action and of those like it, if there are any.
@@ -90,6 +97,9 @@ func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignK
 	}
 	if b.pages == nil {
 		b.pages = make([]referencePage, len(b.actions))
+	}
+	if x == nil {
+		return q.scanAhead(child, fk)
 	}
 	size := int64(referencePageBytes)
 	if firstOnly {
@@ -125,6 +135,94 @@ func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignK
 		p.rowKeys, err = rowKeysOf(child, x, &rows[i], nil)
 	}
 	return err
+}
+
+// soughtKey is a removed key in the form in which it is compared, with the page of its action.
+type soughtKey struct {
+	values types.Row
+	page   *referencePage
+}
+
+func compareSought(k soughtKey, values types.Row) int {
+	return slices.CompareFunc(k.values, values, types.Compare)
+}
+
+// scanAhead is searchAhead for a foreign key without an index. Each action would read the whole table, so one scan serves all of them. Each
+// page gets all rows of its action. A key with more than scannedRowsMax rows gets no page, which bounds the memory.
+func (q *constraintQueue) scanAhead(child *catalog.Table, fk *catalog.ForeignKey) error {
+	b, span, seq := &q.batch, rowenc.RowSpan(child), q.r.Txn.Meta().Seq
+	b.onlyRemoves = b.actions[b.at].updated == nil && fk.OnDelete != catalog.FKSetDefault && child.Parent == 0 && len(child.Triggers)+len(child.Rules) == 0
+	var sought []soughtKey
+	for i := b.at; i < len(b.actions); i++ {
+		if !b.like(i) {
+			b.onlyRemoves = false
+			continue
+		}
+		b.pages[i].asked = true
+		if values := b.actions[i].removedKey(fk); values != nil {
+			for column, d := range values {
+				values[column] = fk.Key(column, d)
+			}
+			sought = append(sought, soughtKey{values, &b.pages[i]})
+		}
+	}
+	t := q.r.WithWrites().AtNewest()
+	if !b.onlyRemoves && q.r.WithWrites().MayHaveWritten(span, seq) {
+		return nil // the transaction has written the table, so each action must scan it again
+	}
+	slices.SortFunc(sought, func(a, b soughtKey) int { return compareSought(a, b.values) })
+	referenced := q.referenceReader(b.actions[b.at].w.Table, child, fk)
+	var rows kv.Rows
+	var readAt hlc.Timestamp
+	for start := []byte(span.Start); start != nil; {
+		rows.Reset()
+		resume, err := t.Scan(q.r.Ctx, start, span.End, txn.ScanOptions{MaxBytes: run.PageBytesMax}, &rows)
+		if err = cmp.Or(err, q.r.Canceled()); err != nil {
+			return err
+		}
+		start, readAt = bytes.Clone(resume), cmp.Or(readAt, t.ReadTimestamp())
+		for key, value := range rows.Pairs {
+			values, err := referenced(key, value)
+			if err != nil {
+				return err
+			}
+			i, _ := slices.BinarySearchFunc(sought, values, compareSought)
+			for ; i < len(sought) && compareSought(sought[i], values) == 0; i++ {
+				if p := sought[i].page; len(p.rowKeys) <= scannedRowsMax {
+					p.rowKeys = append(p.rowKeys, bytes.Clone(key))
+				}
+			}
+		}
+	}
+	for _, k := range sought {
+		if len(k.page.rowKeys) > scannedRowsMax {
+			k.page.rowKeys = nil
+		} else {
+			k.page.span, k.page.seq, k.page.readAt = span, seq, readAt
+		}
+	}
+	return nil
+}
+
+// referenceReader returns a function that gives the key which a stored row of child references, like soughtKey.values. Its result is valid
+// until its next call. It is empty if the row references nothing.
+func (q *constraintQueue) referenceReader(parent, child *catalog.Table, fk *catalog.ForeignKey) func(key, value []byte) (types.Row, error) {
+	row, values, wanted := make(types.Row, len(child.Columns)), make(types.Row, len(fk.Columns)), oneOf(fk.Columns)
+	return func(key, value []byte) (types.Row, error) {
+		err := q.r.DecodeKeys(child, row, key, value, wanted)
+		for i, n := range fk.Columns {
+			d := row[child.MustOrdinal(n)]
+			if err != nil || d.IsNull() {
+				return nil, err
+			}
+			d, ok, err := fk.Types(i, child, parent).Referenced(q.r.Eval.Settings, d)
+			if !ok {
+				return nil, err
+			}
+			values[i] = fk.Key(i, d)
+		}
+		return values, nil
+	}
 }
 
 // rowKeysOf returns the keys of the rows to which entries of the index x belong. keep may be nil, or selects rows of the primary index.

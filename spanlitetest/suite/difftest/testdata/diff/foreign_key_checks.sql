@@ -54,3 +54,18 @@ insert into stubborn values (50);
 -- @differs PostgreSQL reports an internal error, and Spanlite the violation of the key
 delete from par where id = 50;
 select * from stubborn join par on id = p;
+
+-- One scan finds the references to many removed keys if no index does.
+create table scanned_keys (a numeric, b text, primary key (a, b));
+insert into scanned_keys select g, 'k' || g % 3 from generate_series(1, 40) g;
+create table scanned_refs (id int primary key, a int, b text, foreign key (a, b) references scanned_keys);
+create table scanned_owned (id int primary key, a numeric(5, 2), b text, foreign key (a, b) references scanned_keys on delete cascade on update set null);
+insert into scanned_refs values (1, 5, 'k2'), (2, 31, null), (3, null, 'k1');
+insert into scanned_refs select g, 6, 'k0' from generate_series(10, 400) g;
+insert into scanned_owned select g, least(g, 20), 'k' || least(g, 20) % 3 from generate_series(10, 400) g;
+delete from scanned_keys where a between 3 and 5;
+delete from scanned_keys where a between 6 and 9;
+delete from scanned_keys where a > 30;
+update scanned_keys set a = -a where a between 9 and 12;
+delete from scanned_keys where a >= 15;
+select * from scanned_owned order by id;
