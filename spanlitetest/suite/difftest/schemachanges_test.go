@@ -218,11 +218,24 @@ func (r *schemaRound) keysToDetached(sql string) []string {
 		"where k.confrelid = '" + m[1] + "'::regclass")
 }
 
+var updates = regexp.MustCompile(`^update (\w+) set (\w+) = `)
+
+// keysLeftByUpdate returns the NOT VALID foreign keys whose columns an UPDATE in a block leaves unchanged. Such a statement cannot violate
+// them. But PostgreSQL checks each row that the transaction has written before, for example when it has rewritten the table.
+func (r *schemaRound) keysLeftByUpdate(sql string) []string {
+	m := updates.FindStringSubmatch(sql)
+	if m == nil || !r.inBlock() {
+		return nil
+	}
+	return r.ask("select conname from pg_constraint where contype = 'f' and not convalidated and not exists (select from pg_attribute " +
+		"where attrelid = conrelid and attnum = any (conkey) and (attname = '" + m[2] + "' or attgenerated <> ''))")
+}
+
 // agree is like step, but keeps the statement out of the script.
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
-	unaffected := r.keysToDetached(sql)
+	unaffected := append(r.keysToDetached(sql), r.keysLeftByUpdate(sql)...)
 	want := r.postgres.run(ctx, sql, simple)
 	e, refused := errors.AsType[*pgconn.PgError](want.err)
 	if postgresFails(sql, want.err) || refused && e.Code == "23503" && slices.Contains(unaffected, e.ConstraintName) {

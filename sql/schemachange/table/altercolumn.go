@@ -2,6 +2,7 @@ package table
 
 import (
 	"slices"
+	"time"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -335,12 +336,15 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 			return err
 		}
 	}
-	rowsStay := collation == c.Collation && widens(c.Type, typ) && onlyRelabels(e, a.old.MustOrdinal(c.Num)) && onlyStored(t, c)
+	zone := x.Session.EvalContext().Location
+	rowsStay := collation == c.Collation && widens(c.Type, typ, zone) && onlyRelabels(e, a.old.MustOrdinal(c.Num), zone) && onlyStored(t, c)
 	c.Type, c.Collation, c.Storage, c.Compression = typ, collation, 0, 0
 	if err := keepCasts(x, a.old, t, c.Num); err != nil {
 		return err
 	}
-	a.redefineUsers(c)
+	if err := a.redefineUsers(c); err != nil {
+		return err
+	}
 	if c.Default != nil && c.Identity == 0 {
 		if err := x.CheckDefault(c, c.Default.SQL); err != nil {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "default for column %q cannot be cast automatically to type %s", c.Name, typ.Plain())
@@ -456,15 +460,54 @@ func checkUnused(x *change.Txn, t *catalog.Table, c *catalog.Column) error {
 
 // redefineUsers follows PostgreSQL, which drops the indexes and constraints of a column for a new type or expression, and defines
 // them again. A constraint that the table only inherits thus becomes a fresh copy of the parent's constraint.
-func (a *Alteration) redefineUsers(c *catalog.Column) {
+func (a *Alteration) redefineUsers(c *catalog.Column) error {
 	t := a.T
 	for ix := range t.AllIndexes {
 		if ix.Uses(c.Num) {
 			ix.ColumnNames = nil
 		}
 	}
-	if a.cause != FromParent {
-		return
+	if a.cause == FromParent {
+		a.redefineInherited(c)
+	}
+	if a.unlocked { // the locks on the other tables would stop their users for the whole rewrite
+		a.whenLocked = append(a.whenLocked, func() error { return a.redefineReferences(c.Num) })
+		return nil
+	}
+	return a.redefineReferences(c.Num)
+}
+
+// redefineReferences is the part of redefineUsers for the foreign keys that reference the column.
+func (a *Alteration) redefineReferences(column catalog.AttNum) error {
+	for _, in := range a.T.Inbound {
+		from := a.Txn.Catalog.Table(in.Table)
+		if fk := from.ForeignKeyByOID(in.Constraint); slices.Contains(fk.RefColumns, column) && a.freshName(from, fk) != fk.Name {
+			name := a.freshName(from, fk)
+			if err := updateLinked(a.Txn, a.T, in.Table, func(t *catalog.Table) { t.ForeignKeyByOID(in.Constraint).Name = name }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// freshName returns the name of a foreign key after it is defined again. A partition's copy takes that of its parent, if this is free.
+func (a *Alteration) freshName(t *catalog.Table, fk *catalog.ForeignKey) string {
+	if parent := a.Txn.Catalog.Table(t.Parent); parent != nil && fk.Parent != 0 {
+		if above := parent.ForeignKeyByOID(fk.Parent); above != nil && !change.ConstraintNamed(t, a.freshName(parent, above)) {
+			return a.freshName(parent, above)
+		}
+	}
+	return fk.Name
+}
+
+// redefineInherited is the part of redefineUsers for the constraints that a child has from its parents.
+func (a *Alteration) redefineInherited(c *catalog.Column) {
+	t := a.T
+	for i := range t.ForeignKeys {
+		if fk := &t.ForeignKeys[i]; slices.Contains(fk.Columns, c.Num) {
+			fk.Name = a.freshName(t, fk)
+		}
 	}
 	if k, valid := a.inheritedNotNull(c); c.Required.NotLocal && k.NotLocal {
 		if !change.ConstraintNamed(t, k.Name) {
@@ -614,14 +657,18 @@ func retypeKey(x *change.Txn, t *catalog.Table, ix *catalog.Index, k *catalog.In
 	return index.Weights(x, t, ix, k)
 }
 
-// widens reports whether the type to differs from the type from, has all its values, and stores them in the same way.
-func widens(from, to *types.T) bool {
+// widens reports whether the type to differs from the type from, has all its values, and stores them in the same way. zone is the time
+// zone of the conversion.
+func widens(from, to *types.T, zone *time.Location) bool {
+	stamp := func(t *types.T) bool { return t.OID == types.OIDTimestamp || t.OID == types.OIDTimestampTZ }
 	textual := func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar }
 	switch {
 	case from.Identical(to):
 		return false
 	case textual(from) && textual(to):
 		return to.Typmod < 0 || from.Typmod >= 0 && from.Typmod <= to.Typmod
+	case stamp(from) && stamp(to):
+		return (from.OID == to.OID || isUTC(zone)) && (to.Typmod < 0 || from.Typmod >= 0 && from.Typmod <= to.Typmod)
 	case from.OID == types.OIDNumeric && to.OID == types.OIDNumeric:
 		precision, scale, limited := types.NumericPrecisionScale(from.Typmod)
 		toPrecision, toScale, toLimited := types.NumericPrecisionScale(to.Typmod)
@@ -630,10 +677,18 @@ func widens(from, to *types.T) bool {
 	return false
 }
 
+// isUTC reports whether a time zone has the offset 0 at all times.
+func isUTC(zone *time.Location) bool {
+	t := time.Unix(0, 0).In(zone)
+	_, offset := t.Zone()
+	start, end := t.ZoneBounds()
+	return offset == 0 && start.IsZero() && end.IsZero()
+}
+
 // onlyRelabels reports whether a conversion only returns the column with the given ordinal, or casts it to wider types.
-func onlyRelabels(e expr.Expr, ordinal int) bool {
+func onlyRelabels(e expr.Expr, ordinal int, zone *time.Location) bool {
 	if cast, ok := e.(*expr.Cast); ok {
-		return widens(cast.Arg.Type(), cast.T) && onlyRelabels(cast.Arg, ordinal)
+		return widens(cast.Arg.Type(), cast.T, zone) && onlyRelabels(cast.Arg, ordinal, zone)
 	}
 	ref, ok := e.(*expr.ColumnRef)
 	return ok && ref.Ordinal == ordinal

@@ -43,7 +43,9 @@ func (a *Alteration) setExpression(c *catalog.Column, act *ast.AlterAction) erro
 	if err := tabledef.SetGenerated(a.Txn, a.T, c, act.Expr); err != nil {
 		return change.WithoutPosition(err)
 	}
-	a.redefineUsers(c)
+	if err := a.redefineUsers(c); err != nil {
+		return err
+	}
 	return a.regenerate(c)
 }
 

@@ -148,3 +148,17 @@ alter table senior alter id type text;
 alter table senior alter id type int using id::int + 1;
 insert into junior values (7);
 select id from senior;
+
+-- Only in UTC do the two kinds of timestamps have the same values.
+create table stamps (id int primary key, at timestamp(3) unique, other timestamp default '2000-07-01');
+insert into stamps values (1, '2026-07-01 12:00:00.123', '1960-01-01'), (2, 'infinity', null);
+set timezone = 'UTC';
+alter table stamps alter at type timestamptz;
+set timezone = 'Europe/London';
+alter table stamps alter other type timestamptz;
+select * from stamps where at in ('2026-07-01 12:00:00.123Z', 'infinity') order by at;
+alter table stamps alter at type timestamp;
+set timezone = 'Africa/Abidjan';
+alter table stamps alter at type timestamptz(0);
+select * from stamps order by at;
+reset timezone;

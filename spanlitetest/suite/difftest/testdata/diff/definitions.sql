@@ -322,3 +322,14 @@ select count(*) from pg_constraint where conrelid = 'own_key'::regclass;
 create table unproven (id int unique);
 alter table unproven add not null id not valid;
 alter table unproven replica identity using index unproven_id_key;
+
+-- A new type on either side gives a partition's copy of a foreign key the name of the parent's again.
+create table retyped_keys (id int primary key);
+create table retyped_refs (k int, a int constraint retyped_fk references retyped_keys) partition by list (k);
+create table retyped_part partition of retyped_refs default;
+alter table retyped_part rename constraint retyped_fk to own_name;
+alter table retyped_keys alter id type bigint;
+select conname from pg_constraint where conrelid = 'retyped_part'::regclass;
+alter table retyped_part rename constraint retyped_fk to own_name;
+alter table retyped_refs alter a type bigint;
+select conname from pg_constraint where conrelid = 'retyped_part'::regclass;
