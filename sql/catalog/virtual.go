@@ -62,6 +62,8 @@ type VirtualEnv struct {
 	Host any
 	// Hidden is a table that the relations omit, or 0.
 	Hidden ID
+	// Collected is for package system. It keeps there what it collects only once for a query. It is nil at first.
+	Collected any
 }
 
 // DescKind returns KindVirtual.

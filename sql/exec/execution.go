@@ -96,6 +96,9 @@ func (r *execution) Candidates(n *plan.PTableScan) (*vectorindex.Result, error) 
 	return r.nearest.search(n)
 }
 
+// Radius implements scan.Engine.
+func (r *execution) Radius() float64 { return r.nearest.invertedRadius() }
+
 // NewRemoteScans returns the runner for the programs of scans. It accounts for its memory in the given pool.
 func NewRemoteScans(registry *expr.Registry, pool *memory.Pool, log *slog.Logger) *scan.RemoteScans {
 	return scan.NewRemoteScans(registry, pool, log, func(r *run.State, n *plan.PAggregate) scan.Grouper { return newAgg(r, nil, n) })

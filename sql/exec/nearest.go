@@ -13,7 +13,7 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// nearestOp runs a top-N sort by distance whose input reads vector indexes (plan.PSort.Nearest).
+// nearestOp runs a top-N sort by distance whose input reads indexes of vectors, points or trigrams (plan.PSort.Nearest).
 //
 // It works in rounds. In each, the scans of these indexes return only the candidates within some radius. Conditions and joins may
 // remove some of them, and others may have changed. So a round succeeds only if N sorted rows are within the radius. Otherwise the
@@ -27,6 +27,8 @@ type nearestOp struct {
 	// oversampling is the number of candidates for each needed row. radius is the smallest radius of this round's searches.
 	oversampling int
 	radius       float64
+	// failedRounds counts the earlier rounds.
+	failedRounds int
 	// found has the result of each search of this round, because a join can open a scan many times.
 	found map[*plan.Near]*vectorindex.Result
 }
@@ -42,7 +44,7 @@ func (o *nearestOp) Open() error {
 	outer := o.r.nearest
 	o.r.nearest = o
 	defer func() { o.r.nearest = outer }()
-	for o.oversampling = 1; ; {
+	for o.oversampling, o.failedRounds = 1, 0; ; o.failedRounds++ {
 		within, err := o.round()
 		if err != nil || within >= o.sort.limit || math.IsInf(o.radius, 1) {
 			return err
@@ -88,11 +90,35 @@ func (o *nearestOp) Close() {
 	}
 }
 
+// invertedRadii has the radius for an inverted index in each round. Such an index cannot count its way to the nearest rows. But a small radius
+// is cheap, because a row must then have most keys of the query.
+var invertedRadii = [...]float64{0.4, 0.7, 0.85}
+
+// invertedRadius returns the radius for an inverted index in this round.
+func (o *nearestOp) invertedRadius() float64 {
+	if o.failedRounds >= len(invertedRadii) || o.sort.limit <= 0 {
+		return math.Inf(1)
+	}
+	o.radius = min(o.radius, invertedRadii[o.failedRounds])
+	return invertedRadii[o.failedRounds]
+}
+
 // search returns the candidates of a scan in this round, or nil if the scan must read its whole table.
 func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 	r, near := o.r, n.Bounds.Near
 	if found, ok := o.found[near]; ok || o.sort.limit <= 0 {
 		return found, nil
+	}
+	value, err := near.Distance.Args[near.Query].Eval(r.Eval, nil)
+	if err != nil {
+		return nil, err
+	}
+	if !n.Index.Vector() {
+		found, err := r.nearestPoints(n, value, o.sort.limit*o.oversampling)
+		if o.found[near] = found; found != nil {
+			o.radius = min(o.radius, found.Radius)
+		}
+		return found, err
 	}
 	ix := vectorindex.Of(n.Table, n.Index)
 	effort := ix.Class.Effort(func(name string) string {
@@ -101,15 +127,11 @@ func (o *nearestOp) search(n *plan.PTableScan) (*vectorindex.Result, error) {
 	})
 	mem := r.Mem.Pool().NewAccount()
 	defer mem.Close()
-	q := vectorindex.Query{Rows: o.sort.limit * o.oversampling, Width: effort.Width, Meter: r.Eval.Settings.Meter, Memory: mem}
+	q := vectorindex.Query{Value: value, Rows: o.sort.limit * o.oversampling, Width: effort.Width, Meter: r.Eval.Settings.Meter, Memory: mem}
 	if !effort.Iterative {
 		q.Rows = max(o.sort.limit, effort.Width)
 	} else if q.Rows > effort.RowsMax {
 		return nil, nil
-	}
-	var err error
-	if q.Value, err = near.Distance.Args[near.Query].Eval(r.Eval, nil); err != nil {
-		return nil, err
 	}
 	found, err := r.Vectors.Search(r.Ctx, r.readSpans, ix, q)
 	o.found[near] = found

@@ -345,7 +345,15 @@ func (p *projectSetOp) fill() error {
 			p.started = false
 			continue
 		}
-		p.out.AppendRow(p.row)
+		// The input batch outlives the output. To copy its values would take quadratic time for unnest of a long array.
+		for i, v := range p.out.Cols {
+			if i < width {
+				v.Append(p.row[i])
+			} else {
+				v.AppendCopy(p.row[i])
+			}
+		}
+		p.out.N++
 	}
 	return nil
 }

@@ -300,6 +300,9 @@ type Sample struct {
 	First, Last int64
 }
 
+// FindsNearest reports whether the scan has Bounds.Near.
+func (n *PTableScan) FindsNearest() bool { return n.Bounds != nil && n.Bounds.Near != nil }
+
 // Near restricts a scan to the rows with the least distance. The PSort above the scan decides their number.
 type Near struct {
 	// Distance is an operator over the columns of the scan. Distance.Args[Query] uses none of them.

@@ -281,21 +281,49 @@ func (c *Codec) PointSpans(m *types.Meter, x *catalog.Index, s Search, arg types
 	default: // a box has its upper right corner first
 		low, high = coordinate(2), coordinate(0)
 	}
-	key := func(f float64) []byte {
-		k := appendEscaped([]byte{markValue}, binary.BigEndian.AppendUint64(nil, math.Float64bits(f)))
-		return k[:len(k)-2] // without the terminator
-	}
-	var spans []keys.Span
-	if high >= 0 {
-		spans = append(spans, keys.Span{Start: key(max(low, 0)), End: keys.PrefixEnd(key(math.Abs(high)))})
-	}
-	if low <= 0 {
-		spans = append(spans, keys.Span{Start: key(min(high, math.Copysign(0, -1))), End: keys.PrefixEnd(key(-math.Abs(low)))})
-	}
 	l := c.index(x)
 	prefix, err := l.appendColumns(slices.Clone(l.prefix), s.Group, s.Values)
 	if err != nil {
 		return nil, err
 	}
-	return appendSpans(m, nil, prefix, spans)
+	positive, negative := coordinateSpans(low, high)
+	return appendSpans(m, nil, prefix, []keys.Span{positive, negative})
+}
+
+// coordinateSpans returns the keys of the points whose x is from low to high, without a prefix. Either span may be empty.
+func coordinateSpans(low, high float64) (positive, negative keys.Span) {
+	key := func(f float64) []byte {
+		k := appendEscaped([]byte{markValue}, binary.BigEndian.AppendUint64(nil, math.Float64bits(f)))
+		return k[:len(k)-2] // without the terminator
+	}
+	if high >= 0 {
+		positive = keys.Span{Start: key(max(low, 0)), End: keys.PrefixEnd(key(math.Abs(high)))}
+	}
+	if low <= 0 {
+		negative = keys.Span{Start: key(min(high, math.Copysign(0, -1))), End: keys.PrefixEnd(key(-math.Abs(low)))}
+	}
+	return positive, negative
+}
+
+// DirectedSpan is a span with the direction in which to read it.
+type DirectedSpan struct {
+	keys.Span
+	Reverse bool
+}
+
+// SpansOutwards divides an index that begins with a column of the type point. Within each span, the points get further away from the
+// coordinate from. The spans leave out NULL, and the points whose x is NaN.
+func (c *Codec) SpansOutwards(x *catalog.Index, from float64) (spans []DirectedSpan) {
+	add := func(s keys.Span, reverse bool) {
+		if prefix := c.index(x).prefix; s.Start != nil {
+			spans = append(spans, DirectedSpan{keys.Span{Start: slices.Concat(prefix, s.Start), End: slices.Concat(prefix, s.End)}, reverse})
+		}
+	}
+	positive, negative := coordinateSpans(from, math.Inf(1))
+	add(positive, false)
+	add(negative, true)
+	positive, negative = coordinateSpans(math.Inf(-1), math.Nextafter(from, math.Inf(-1)))
+	add(positive, true)
+	add(negative, false)
+	return spans
 }

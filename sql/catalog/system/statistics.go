@@ -67,11 +67,21 @@ func eachUsed(r *reader, f func(*catalog.Table, stats.TableUsage, stats.IndexesU
 	if h == nil {
 		return
 	}
-	u := h.Statistics().Usage()
-	indexes := u.ByIndex()
+	u, ok := r.env.Collected.(*collectedUsage)
+	if !ok {
+		all := h.Statistics().Usage()
+		u = &collectedUsage{all.Tables, all.ByIndex()}
+		r.env.Collected = u
+	}
 	r.tables("relid", "relname", func(t *catalog.Table) {
-		f(t, u.Tables[t.ID], indexes)
+		f(t, u.tables[t.ID], u.indexes)
 	})
+}
+
+// collectedUsage is VirtualEnv.Collected. The counts come from all nodes, for all tables. A join may look up each table separately.
+type collectedUsage struct {
+	tables  map[catalog.ID]stats.TableUsage
+	indexes stats.IndexesUsage
 }
 
 func micros(us int64) types.Datum {

@@ -146,7 +146,7 @@ func (s *scanOp) Open() error {
 	switch {
 	case s.actual.Index.Inverted():
 		return s.openSearch()
-	case s.actual.Index.Vector():
+	case s.actual.FindsNearest():
 		return s.openNearest()
 	}
 	return s.openSpans()
@@ -161,7 +161,13 @@ func (s *scanOp) readTable() {
 
 // openSearch opens the search in an inverted index. If it matches every row, the scan reads the whole table instead.
 func (s *scanOp) openSearch() error {
-	if err := s.found.Open(&s.r.searches, s.planned, s.dec.WantsExcerpts); err != nil {
+	var err error
+	if s.planned.FindsNearest() {
+		err = s.found.OpenWithin(&s.r.searches, s.planned, s.r.engine.Radius())
+	} else {
+		err = s.found.Open(&s.r.searches, s.planned, s.dec.WantsExcerpts)
+	}
+	if err != nil {
 		return err
 	}
 	switch {
@@ -183,7 +189,7 @@ func (s *scanOp) openSearch() error {
 // searches reports whether the rows come from the search in an inverted index.
 func (s *scanOp) searches() bool { return s.found.Finder != nil }
 
-// openNearest reads the candidates of a vector index from the table, or all rows if the index cannot help.
+// openNearest reads the candidates of an index for distances from the table, or all rows if the index cannot help.
 func (s *scanOp) openNearest() error {
 	found, err := s.r.engine.Candidates(s.planned)
 	if err != nil {
@@ -287,7 +293,7 @@ func (s *scanOp) Close() {
 func (s *scanOp) Want(d run.Demand) { s.onlyFirst = s.onlyFirst || d.OnlyFirst }
 
 func (s *scanOp) Accept(h run.Hint) bool {
-	pushes := s.r.PushDown && !s.rescans.Active && !s.planned.Index.Vector() && pushable(s.actual, true)
+	pushes := s.r.PushDown && !s.rescans.Active && !s.planned.FindsNearest() && pushable(s.actual, true)
 	// A further condition would make the row count of EXPLAIN ANALYZE depend on the load of the node.
 	filters := pushes && s.planned.Limit == 0 && !s.r.Analyze
 	switch {

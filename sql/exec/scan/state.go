@@ -16,6 +16,8 @@ type Engine interface {
 	EachBatch(n plan.PhysNode, fn func(*types.Batch) (bool, error)) error
 	// Candidates returns the rows that a vector index offers to the sort above the scan, or nil for all rows.
 	Candidates(n *plan.PTableScan) (*vectorindex.Result, error)
+	// Radius returns the distance up to which an inverted index must offer its rows to that sort.
+	Radius() float64
 	// Prefetchers returns the argument of run.ApplyCondition.
 	Prefetchers(conds []expr.Expr) []run.Prefetcher
 	// ChangedBeforeLock reports whether a locking clause must skip a row, because the transaction has changed it.

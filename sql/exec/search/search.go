@@ -77,6 +77,20 @@ func (s *FoundKeys) Open(r *State, n *plan.PTableScan, wantsExcerpts bool) error
 	return nil
 }
 
+// OpenWithin is like Open, for a scan with Bounds.Near. The search finds at least the rows whose distance is at most radius.
+func (s *FoundKeys) OpenWithin(r *State, n *plan.PTableScan, radius float64) error {
+	*s = FoundKeys{r: r, Node: n}
+	near := n.Bounds.Near
+	query, err := near.Distance.Args[near.Query].Eval(r.Eval, nil)
+	if err != nil {
+		return err
+	}
+	if search := inverted.FindWithin(n.Index, 0, query, radius); !search.IsEverything() {
+		return s.openFinder(search, nil)
+	}
+	return nil
+}
+
 // evalKeyCond builds the search for a condition. find gets each comparison with its value, and join combines the results.
 func evalKeyCond[S any](r *State, k *plan.KeyCond, join func(anyOf bool, parts []S) S, find func(*plan.KeyCond, types.Datum) (S, error)) (s S, err error) {
 	if k.Parts == nil {

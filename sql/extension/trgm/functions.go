@@ -123,8 +123,8 @@ func operators() []*expr.Operator {
 		o.SearchArg = withThreshold(setting)
 		return o
 	}
-	distance := func(operator, function string, m measure) *expr.Operator {
-		return expr.OperatorFor(operator, "", expr.Func2(function, types.Float4, types.Text, types.Text, m.distance))
+	distance := func(operator, commutator, function string, m measure) *expr.Operator {
+		return expr.OperatorFor(operator, commutator, expr.Func2(function, types.Float4, types.Text, types.Text, m.distance))
 	}
 	word, strict := measure(wordSimilarity), measure(strictWordSimilarity)
 	return []*expr.Operator{
@@ -133,10 +133,10 @@ func operators() []*expr.Operator {
 		similar("%>", "<%", "word_similarity_commutator_op", word.commuted(), wordThreshold),
 		similar("<<%", "%>>", "strict_word_similarity_op", strict, strictWordThreshold),
 		similar("%>>", "<<%", "strict_word_similarity_commutator_op", strict.commuted(), strictWordThreshold),
-		distance("<->", "similarity_dist", trigram.Similarity),
-		distance("<<->", "word_similarity_dist_op", word),
-		distance("<->>", "word_similarity_dist_commutator_op", word.commuted()),
-		distance("<<<->", "strict_word_similarity_dist_op", strict),
-		distance("<->>>", "strict_word_similarity_dist_commutator_op", strict.commuted()),
+		distance("<->", "<->", "similarity_dist", trigram.Similarity),
+		distance("<<->", "<->>", "word_similarity_dist_op", word),
+		distance("<->>", "<<->", "word_similarity_dist_commutator_op", word.commuted()),
+		distance("<<<->", "<->>>", "strict_word_similarity_dist_op", strict),
+		distance("<->>>", "<<<->", "strict_word_similarity_dist_commutator_op", strict.commuted()),
 	}
 }

@@ -19,6 +19,8 @@ func class(method, name string, options ...inverted.Option) *inverted.Class {
 		Takes:     func(t *types.T) bool { return t.OID == types.OIDText || t.OID == types.OIDVarchar },
 		Keys:      textKeys,
 		Search:    search,
+		Distances: []string{"<->", "<->>", "<->>>"},
+		Within:    within,
 	}
 }
 
@@ -39,7 +41,17 @@ func search(c inverted.Condition) inverted.Search {
 	case c.Op == "~~" || c.Op == "~~*":
 		return inverted.AllKeys(keys(trigram.OfLike(text.Str())))
 	}
-	return similarSearch(text.Str(), c.Arg.Array().Elems[1].Str())
+	least, _ := strconv.ParseFloat(c.Arg.Array().Elems[1].Str(), 64)
+	return similarSearch(text.Str(), least)
+}
+
+// within implements inverted.Class.Within. A distance is 1 minus a similarity.
+func within(text types.Datum, radius float64) inverted.Search {
+	const rounding = 1e-6 // of a float4
+	if len(text.Bytes()) > searchBytesMax {
+		return inverted.Everything
+	}
+	return similarSearch(text.Str(), 1-radius-rounding)
 }
 
 // withThreshold returns the function that makes the argument of a similarity search: an array of the text and the value of a setting.
@@ -57,9 +69,8 @@ const similarTrigramsMax = 500
 
 // similarSearch finds the rows that can be similar to a text. Each kind of similarity is at most the share of the text's trigrams
 // that a row has.
-func similarSearch(text, threshold string) inverted.Search {
+func similarSearch(text string, least float64) inverted.Search {
 	trigrams := trigram.Of(text)
-	least, _ := strconv.ParseFloat(threshold, 64)
 	if least <= 0 || len(trigrams) > similarTrigramsMax {
 		return inverted.Everything
 	}

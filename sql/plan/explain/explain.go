@@ -306,7 +306,7 @@ func (e *explainer) describe(n plan.PhysNode) (title string, props []string) {
 	switch n := n.(type) {
 	case *plan.PTableScan:
 		title = e.scanTitle(n)
-		if n.Index.Vector() {
+		if n.FindsNearest() {
 			props = append(props, "Order By: "+e.text(n.Bounds.Near.Distance, n.Cols))
 		} else if c := e.bounds(n); c != "" {
 			props = append(props, condName(n.Bounds.Ctid)+c)

@@ -356,7 +356,7 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 				p.cost += p.rows * costLookup
 			}
 		default:
-			p.cost = costSeek*p.points + p.rows*perRow
+			p.cost = costSeek*p.points + p.rows*perRow - o.indexes.correlationDiscount(rel, p)
 		}
 		p.cost = o.perturbCost(p.cost+p.rows*p.filterCost(conds), p.startup)
 		if sequential := x == &t.Primary && p.bounds == nil; sequential && o.cfg.Disable.SeqScan || !sequential && o.cfg.Disable.IndexScan {
@@ -387,6 +387,20 @@ func (o *optimizer) paths(n *plan.Scan, conds []expr.Expr, req *request) []*path
 		out = append(out, p)
 	}
 	return out
+}
+
+// correlationDiscount returns the part of the cost of a path's look-ups that it saves because they find neighbouring rows. For example, the events
+// of one month are next to each other if the primary key is a serial number. PostgreSQL also interpolates by the square of the correlation.
+func (im *indexMatcher) correlationDiscount(rel *plan.Relation, p *path) float64 {
+	ord, ok := im.keyOrd(rel, p.index, 0)
+	if p.covering || !ok || p.rows <= scatteredLookups*p.points {
+		return 0
+	}
+	st := im.est.columnStats(rel, ord)
+	if st == nil {
+		return 0
+	}
+	return (p.rows - scatteredLookups*p.points) * st.Correlation * st.Correlation * (costLookup - costNextLookup)
 }
 
 // matchCtid returns the path that finds rows by their ctid, or nil if no condition gives it.

@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // catalogLookup joins a catalog relation by looking up its rows for each left row. Without this rule, the join would compute the
@@ -30,6 +31,9 @@ func (o *optimizer) catalogLookup(kind plan.JoinKind, l *phys, rl *leaf, on []ex
 // virtualRowsMin is the assumed size of a relation that is not a table, such as a catalog relation of a small database.
 const virtualRowsMin = 200
 
+// catalogKinds is the assumed number of values in a column of type "char".
+const catalogKinds = 3
+
 // virtualRows estimates the size of a relation that is not a table.
 func (est *estimator) virtualRows(r *plan.Relation) float64 {
 	v, ok := r.Source.(*catalog.Virtual)
@@ -42,11 +46,13 @@ func (est *estimator) virtualRows(r *plan.Relation) float64 {
 // virtualColumn is like column, for a relation that is not a table. The keys of a large catalog relation have few rows for each value.
 func (est *estimator) virtualColumn(c *plan.Column) (*stats.Column, float64) {
 	v, _ := c.Rel.Source.(*catalog.Virtual)
-	if v == nil || !slices.Contains(v.Keys, c.Ord) {
-		return nil, 0
-	}
 	rows := est.virtualRows(c.Rel)
-	if rows == virtualRowsMin {
+	switch {
+	case v == nil || rows == virtualRowsMin:
+		return nil, 0
+	case c.T.OID == types.OIDChar: // a kind, such as relkind
+		return &stats.Column{Type: c.T, Distinct: catalogKinds}, rows
+	case !slices.Contains(v.Keys, c.Ord):
 		return nil, 0
 	}
 	return &stats.Column{Type: c.T, Distinct: rows / max(v.RowsPerObject/2, 1)}, rows

@@ -13,6 +13,7 @@ const (
 	costCond       = 0.0025 // evaluating one condition or computed column for one row
 	costSeek       = 0.25   // positioning an iterator
 	costLookup     = 0.3    // looking up one row by key
+	costNextLookup = 0.04   // looking up the row after the previous one
 	costHashBuild  = 0.015  // adding one row to a hash table
 	costHashProbe  = 0.01   // looking up one row in a hash table
 	costMergeRow   = 0.002  // reading one row in a merge join
@@ -25,6 +26,9 @@ const (
 	costBatchRead  = 0.2    // reading one row in a batch of lookups by primary key
 	costBatchSeek  = 0.35   // finding one key in a batch of index lookups, without its rows
 )
+
+// scatteredLookups is the number of rows of a span whose look-ups always have the full cost. The first batches of a scan are small.
+const scatteredLookups = 1000
 
 // defaultRows is the assumed size of a table without statistics.
 const defaultRows = 1000

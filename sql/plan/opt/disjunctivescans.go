@@ -1,11 +1,13 @@
 package opt
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // disjunctsMax is the maximum number of conditions in an OR for which disjunctiveScans looks for indexes.
@@ -37,6 +39,9 @@ func (o *optimizer) disjunctiveScans(n *plan.Scan, conds []expr.Expr, req *reque
 
 // disjuncts returns the sides of an OR, or e itself if it is another expression.
 func disjuncts(e expr.Expr) []expr.Expr {
+	if list, ok := e.(*expr.ScalarArray); ok && list.Op.Compare != expr.CmpEQ { // a single scan serves = ANY
+		e = cmp.Or(expandList(list, disjunctsMax), e)
+	}
 	or, ok := e.(*expr.BoolOp)
 	if !ok || or.Op != expr.Or {
 		return []expr.Expr{e}
@@ -44,6 +49,36 @@ func disjuncts(e expr.Expr) []expr.Expr {
 	var out []expr.Expr
 	for _, a := range or.Args {
 		out = append(out, disjuncts(a)...)
+	}
+	return out
+}
+
+// expandList turns x LIKE ANY ('{a,b}') into x LIKE 'a' OR x LIKE 'b', and ALL into AND. It returns nil unless the operator is built in,
+// and the array is a constant with 1 to limit elements. It leaves NULL out of an OR, so the result may be false where e is NULL.
+func expandList(e *expr.ScalarArray, limit int) expr.Expr {
+	list, ok := e.Right.(*expr.Const)
+	if !ok || list.Value.IsNull() || e.Op.Fn.Routine != nil || list.Value.ArrayLen() == 0 || list.Value.ArrayLen() > limit {
+		return nil
+	}
+	out := &expr.BoolOp{Op: expr.Or}
+	if e.All {
+		out.Op = expr.And
+	}
+	for d := range list.Value.ArrayElems() {
+		if d.IsNull() {
+			if e.All {
+				return nil
+			}
+			continue
+		}
+		args := []expr.Expr{e.Left, expr.NewConst(list.T.Basic().Elem, d)}
+		out.Args = append(out.Args, &expr.Call{Op: e.Op, Fn: e.Op.Fn, T: types.Bool, Collation: e.Collation, Args: args})
+	}
+	switch len(out.Args) {
+	case 0:
+		return nil
+	case 1:
+		return out.Args[0]
 	}
 	return out
 }

@@ -29,7 +29,7 @@ func (o *optimizer) writeInPlace(root plan.PhysNode) {
 func singlePasses(n plan.PhysNode, scans map[catalog.ID]*plan.PTableScan) map[catalog.ID]*plan.PTableScan {
 	switch n := n.(type) {
 	case *plan.PTableScan:
-		if !n.Index.Inverted() && !n.Index.Vector() {
+		if !n.Index.Inverted() && !n.FindsNearest() {
 			scans[n.Table.ID] = n
 		}
 	case *plan.PProject, *plan.PFilter, *plan.PSort, *plan.PLockRows, *plan.PAppend, *plan.PHashJoin, *plan.PMergeJoin, *plan.PLookupJoin:

@@ -9,7 +9,6 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/opt/rule"
 	"github.com/spanlite/spanlite/sql/search/inverted"
-	"github.com/spanlite/spanlite/sql/types"
 )
 
 // invertedPath returns the path that uses an inverted (GIN) index, or nil if the index does not support any condition. read are the
@@ -107,12 +106,8 @@ func (m *keyMatcher) match(e expr.Expr) (plan.KeyCond, bool) {
 		if !e.All && e.Op.Compare == expr.CmpEQ && sameFamily(e.Left, e.Right.Type().Elem) {
 			return m.operator(e.Right, inverted.AnyElement, e.Left)
 		}
-		if list, ok := e.Right.(*expr.Const); ok && !e.All && !list.Value.IsNull() && len(list.Value.Array().Elems) <= maxPointRanges {
-			or := &expr.BoolOp{Op: expr.Or}
-			for _, d := range list.Value.Array().Elems {
-				or.Args = append(or.Args, &expr.Call{Op: e.Op, Fn: e.Op.Fn, T: types.Bool, Args: []expr.Expr{e.Left, expr.NewConst(list.T.Basic().Elem, d)}})
-			}
-			return m.match(or)
+		if each := expandList(e, maxPointRanges); each != nil {
+			return m.match(each)
 		}
 	case *expr.BoolOp:
 		if e.Op == expr.Not {

@@ -1,20 +1,28 @@
 package opt
 
 import (
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/opt/rule"
+	"github.com/spanlite/spanlite/sql/search/inverted"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
+	"github.com/spanlite/spanlite/sql/types"
 )
 
 // A vector index serves ORDER BY column <-> value LIMIT n. The plan keeps its sort, and the scan below it returns only the nearest
 // rows (plan.PSort.Nearest). This is not a rule of package rule, because the index is approximate and can change an answer.
+//
+// Indexes on points and on trigrams serve such a query in the same way. They are exact, and belong to rule.RangeSearches and rule.InvertedIndexes.
 
 const (
 	costGraphSearch = 8.0    // searching a vector index, without the look-ups of its rows
 	costCandidate   = 0.5    // finding one more candidate in it
+	costSimilarity  = 0.2    // comparing the trigrams of two texts
 	costElement     = 0.0002 // reading one element of a vector, and adding it to a distance
 )
 
@@ -27,6 +35,8 @@ type nearest struct {
 	conds    []expr.Expr
 	// rows is the estimated number of rows that the scan must return. rowCost is the cost of one distance.
 	rows, rowCost float64
+	// points and inverted say that indexes of these kinds may be used.
+	points, inverted bool
 }
 
 // planNearest returns the cheaper of two plans: exact, which sorts all rows of the input, or a sort of rows from vector indexes.
@@ -36,7 +46,14 @@ func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, coun
 		return exact
 	}
 	near := findNearest(input, o.md.Ref(req.order[0].ID), nil)
-	if near == nil || !near.isIndexed(near.scan.Rel) || plan.TraitsOf(input).Any(expr.Unrepeatable) {
+	if near == nil {
+		return exact
+	}
+	isPoint := func(t *types.T) bool { return t != nil && t.OID == types.Point.OID }
+	op := near.distance.Op
+	near.points = isPoint(op.Left) && isPoint(op.Right) && op.Strategy() == "<->" && !op.UserDefined && o.applies(rule.RangeSearches)
+	near.inverted = !op.UserDefined && o.applies(rule.InvertedIndexes)
+	if !near.isIndexed(near.scan.Rel) || plan.TraitsOf(input).Any(expr.Unrepeatable) {
 		return exact
 	}
 	scanned := o.est.tableRows(near.scan.Rel) * o.est.conjunction(near.conds)
@@ -98,7 +115,14 @@ func (near *nearest) isIndexed(rel *plan.Relation) bool {
 	}
 	for x := range rel.Table.AllIndexes {
 		if near.isServedBy(rel, x) {
-			near.rowCost = costElement * float64(vectorindex.Dimensions(x.Columns[0].Type))
+			switch {
+			case x.Vector():
+				near.rowCost = costElement * float64(vectorindex.Dimensions(x.Columns[0].Type))
+			case x.Inverted():
+				near.rowCost = costSimilarity
+			default:
+				near.rowCost = costCond
+			}
 			return true
 		}
 	}
@@ -106,13 +130,20 @@ func (near *nearest) isIndexed(rel *plan.Relation) bool {
 }
 
 func (near *nearest) isServedBy(rel *plan.Relation, x *catalog.Index) bool {
-	if !x.Vector() || !x.State.Readable() {
+	call, m := near.distance, keyMatcher{rel: rel, x: x}
+	if len(x.Columns) == 0 || !x.State.Readable() || !m.is(stripRelabel(call.Args[1-near.query]), 0) {
 		return false
 	}
-	class, call := vectorindex.ClassOf(x.Method, &x.Columns[0]), near.distance
-	m := keyMatcher{rel: rel, x: x}
-	return call.Op.Strategy() == class.Operator && call.Fn.Extension == class.Extension() && class.Takes(call.Args[near.query].Type()) &&
-		m.is(stripRelabel(call.Args[1-near.query]), 0)
+	first := &x.Columns[0]
+	switch {
+	case x.Inverted():
+		class, op := inverted.ClassOf(x.Method, first), [2]string{call.Op.Commutator, call.Op.Strategy()}[near.query]
+		return near.inverted && call.Fn.Extension == class.Extension() && slices.Contains(class.Distances, op)
+	case !x.Vector():
+		return near.points && x.StoredAsBTree() && !first.Desc && first.Expr == nil && rowenc.Of(rel.Table).Holds(x, rel.Table.MustOrdinal(first.Num))
+	}
+	class := vectorindex.ClassOf(x.Method, first)
+	return call.Op.Strategy() == class.Operator && call.Fn.Extension == class.Extension() && class.Takes(call.Args[near.query].Type())
 }
 
 // nearestPath returns the cheapest path through a vector index, and the number of its rows that satisfy conds. other is the best path
@@ -134,6 +165,12 @@ func (o *optimizer) nearestPath(rel *plan.Relation, conds []expr.Expr, other *pa
 		}
 		p := &path{index: x, rows: near.rows / max(sel, 1e-9), bounds: &plan.Bounds{Near: &plan.Near{Distance: near.distance, Query: near.query}}}
 		p.startup = costGraphSearch + p.rows*costCandidate
+		switch all := o.est.tableRows(rel); {
+		case x.Inverted():
+			p.rows = max(p.rows, all*selMatch)
+		case near.points: // the search reads a strip of the plane
+			p.startup = 4*costSeek + 2*math.Sqrt(p.rows*all)*costScanRow
+		}
 		p.cost = p.startup + p.rows*(costLookup+costCond*float64(len(conds)))
 		if p.cost < least {
 			best, least = p, p.cost

@@ -179,6 +179,11 @@ func (est *estimator) selectivity(e expr.Expr) float64 {
 		}
 		return s
 	case *expr.ScalarArray:
+		if e.Op.Compare != expr.CmpEQ {
+			if each := expandList(e, disjunctsMax); each != nil {
+				return est.selectivity(each)
+			}
+		}
 		n, values, array := est.params.arrayLength(e.Right), []expr.Expr(nil), e.Right
 		if a, ok := array.(*expr.ArrayExpr); ok && !a.Nested {
 			values, array = a.Elems, nil

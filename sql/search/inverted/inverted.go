@@ -54,6 +54,10 @@ type Class struct {
 	Scalar bool
 	// Operators are the supported operators, with the column as their left operand.
 	Operators []string
+	// Distances are the operators by which the class can order rows, with the column as their left operand. They lie from 0 to 1. Within
+	// returns a search for at least the values whose distance from arg is at most radius, by any of these operators.
+	Distances []string
+	Within    func(arg types.Datum, radius float64) Search
 	// TakesArgument reports whether the class supports one of Operators with a right operand of the type t. A class needs it if
 	// unrelated operators for its type have the same name. If it is nil, the name decides.
 	TakesArgument func(op string, t *types.T) bool
@@ -125,6 +129,17 @@ const AnyElement = "= ANY"
 func Serves(x *catalog.Index, column int, op string, argType *types.T) bool {
 	class := ClassOf(x.Method, &x.Columns[column])
 	return slices.Contains(class.Operators, op) && (class.TakesArgument == nil || class.TakesArgument(op, argType.Basic()))
+}
+
+// FindWithin is like Find, but calls Class.Within.
+func FindWithin(x *catalog.Index, column int, arg types.Datum, radius float64) Search {
+	switch {
+	case radius >= 1:
+		return Everything
+	case arg.IsNull():
+		return Nothing
+	}
+	return ClassOf(x.Method, &x.Columns[column]).Within(arg, radius).finish(column)
 }
 
 // maxKeyBytes is the maximum length of a key. The end of a longer key is replaced by a hash.

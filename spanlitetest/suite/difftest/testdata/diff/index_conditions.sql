@@ -88,3 +88,16 @@ select count(*) from doc left join (select kind, count(*) from t group by kind) 
 select count(*) from doc left join (select kind, flag from t group by kind, flag) g on kind = id;
 select count(*) from doc left join (select kind from t group by grouping sets (kind, kind)) g on kind = id;
 select count(*) from doc left join (select distinct kind, rare from t) g on kind = id and rare = rare;
+
+-- Other operators than = with a list of constants.
+create table listed (id int primary key, name text, r int4range);
+insert into listed select g, 'n' || g, int4range(g, g + 2) from generate_series(1, 3000) g;
+create index on listed (name text_pattern_ops);
+create index on listed using gist (r);
+analyze listed;
+select id from listed where id < any ('{2,4,3}') order by 1;
+select id from listed where id > any ('{2998,NULL}') order by 1;
+select id from listed where id < all ('{3,4}') order by 1;
+select count(*) from listed where id < any ('{}') or id <> all ('{1,2}');
+select id from listed where name like any ('{n299_,n2999%,n7}') order by 1;
+select id from listed where r && any ('{"[5,6)","[4,7)","[2999,)"}'::int4range[]) order by 1;
