@@ -24,8 +24,8 @@ func (s *Store) processReplicate(ctx context.Context, id keys.RangeID, h *handle
 	if ok, retryAfter := h.mayAct(); !ok {
 		return retryAfter, nil
 	}
-	if h.r.Frozen() || s.mergesWith(h) {
-		return time.Second, nil // no move until the merge has ended
+	if h.r.Frozen() || s.heldInPlace(h) {
+		return time.Second, nil // no move until the other change has ended
 	}
 	d := h.r.Desc()
 	r := s.placementRange(h, d)
@@ -328,6 +328,9 @@ func (s *Store) awaitCaughtUp(ctx context.Context, h *handle, to keys.StoreID) e
 		if !behind(&st, to) {
 			return true, nil
 		}
+		if _, ok := h.r.Desc().Replica(to); !ok {
+			return false, fmt.Errorf("store: another change has removed the new replica on %s", to)
+		}
 		for _, other := range s.stores() {
 			if other.Store == to && !other.Alive {
 				return false, fmt.Errorf("store: %s does not answer", to)
@@ -383,6 +386,9 @@ func (s *Store) AdminMove(ctx context.Context, id keys.RangeID, from, to keys.St
 	if !ok {
 		return fmt.Errorf("store: %s is not known", to)
 	}
+	// Otherwise, placement could promote the new replica first, find one voter too many, and remove it again.
+	h.relocating.Add(1)
+	defer h.relocating.Add(-1)
 	d := h.r.Desc()
 	if _, ok := d.Replica(from); !ok {
 		return fmt.Errorf("store: %s has no replica on %s", id, from)

@@ -112,8 +112,8 @@ func (s *Store) endMerge(h *handle) {
 	h.mu.merging = false
 }
 
-// mergesWith reports whether the replicas of a range must stay where they are because of a merge.
-func (s *Store) mergesWith(h *handle) bool {
+// heldInPlace reports whether the replicas of a range must stay where they are because of a merge, or of a move by an administrator.
+func (s *Store) heldInPlace(h *handle) bool {
 	if h.relocating.Load() > 0 {
 		return true
 	}

@@ -183,7 +183,7 @@ func (s *Store) chooseSplit(ctx context.Context, h *handle, d *kv.RangeDescripto
 	}
 	split, ok := placement.ShouldSplit(s.cfg.Placement, s.stores(), s.placementRange(h, d), s.loads.pieces())
 	sp := h.meter.sampler.Load()
-	if !ok || sp == nil || s.mergesWith(h) {
+	if !ok || sp == nil || s.heldInPlace(h) {
 		return nil, "", nil
 	}
 	key = placement.SplitKey(s.loads.tracker.Samples(&sp.txns), s.cfg.Borders(keys.Span{Start: d.Start, End: d.End}), split.LastResort)

@@ -36,7 +36,7 @@ type handle struct {
 	// gone is closed when the handle is removed from the table, or shortly before.
 	gone chan struct{}
 	once sync.Once
-	// relocating counts the merges that are moving this range's replicas to the stores of a neighbour.
+	// relocating counts the merges and administrators that are moving this range's replicas. Placement leaves the range alone meanwhile.
 	relocating atomic.Int32
 	// failed is the error that has stopped the replica.
 	failed atomic.Pointer[error]
