@@ -636,6 +636,19 @@ func TestReplicaOnADyingStoreIsGivenUp(t *testing.T) {
 	c.eventually("the learner is removed", func() bool { return c.converged(3) })
 }
 
+// TestNoWaitForRemovedReplica is the state of a move whose new replica another change has removed. Its store is alive.
+func TestNoWaitForRemovedReplica(t *testing.T) {
+	c := newCluster(t, 3, func(cfg *Config) { cfg.Placement.NoBalance = true })
+	require.NoError(t, c.nodes[0].put(1, "1"))
+	c.eventually("three replicas", func() bool { return c.converged(3) })
+	lead, d := c.leaderOf(tkey(1))
+	h := lead.store.table.get(d.RangeID)
+	h.relocating.Add(1)
+	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	defer cancel()
+	require.ErrorContains(t, lead.store.awaitCaughtUp(ctx, h, c.add().id.Store), "has removed the new replica")
+}
+
 func TestSplitUnderWritesOnThreeStores(t *testing.T) {
 	c := newCluster(t, 3)
 	c.eventually("three replicas", func() bool { return c.converged(3) })
