@@ -25,7 +25,7 @@ type Runner struct {
 	unnamedCursors int
 }
 
-// caches has the maps that remember fills.
+// caches has what a Runner keeps between calls. Each map has at most cacheMax entries.
 type caches struct {
 	bodies   map[bodyKey]*sqlBody
 	programs map[bodyKey]*program

@@ -39,7 +39,7 @@ type nearest struct {
 	points, inverted bool
 }
 
-// planNearest returns the cheaper of two plans: exact, which sorts all rows of the input, or a sort of rows from vector indexes.
+// planNearest returns the cheaper of two plans: exact, which sorts all rows of the input, or a sort of the candidates from an index.
 func (o *optimizer) planNearest(input plan.Node, req *request, exact *phys, count, offset expr.Expr) *phys {
 	if _, sorts := exact.node.(*plan.PSort); !sorts || count == nil || len(req.order) == 0 ||
 		req.order[0].Desc || req.order[0].NullsFirst || o.cfg.Disable.VectorScan {
@@ -146,7 +146,7 @@ func (near *nearest) isServedBy(rel *plan.Relation, x *catalog.Index) bool {
 	return call.Op.Strategy() == class.Operator && call.Fn.Extension == class.Extension() && class.Takes(call.Args[near.query].Type())
 }
 
-// nearestPath returns the cheapest path through a vector index, and the number of its rows that satisfy conds. other is the best path
+// nearestPath returns the cheapest path through an index for the distance, and the number of its rows that satisfy conds. other is the best path
 // without such an index, and rows is its number of rows. nearestPath returns nil unless it finds a cheaper path.
 func (o *optimizer) nearestPath(rel *plan.Relation, conds []expr.Expr, other *path, rows float64) (best *path, bestRows float64) {
 	near := o.nearest
