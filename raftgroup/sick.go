@@ -17,8 +17,9 @@ import (
 // A sick store transfers its leases itself, which clients hardly notice. It may be too slow for this. After deposeAfter, its followers
 // therefore refuse their support, and elect new leaders as if it had died.
 
-// deposeAfter is the time in which a sick store can transfer its leases.
-const deposeAfter = 2 * time.Second
+// deposeAfter is the time after which followers refuse their support. Their last promise lasts for a further Config.SupportDuration, and a
+// transfer can still succeed in that time. A longer wait would leave the clocks without a timekeeper for longer (kv/timesync).
+const deposeAfter = 600 * time.Millisecond
 
 // Health returns the verdicts on all stores. Its owner must tell it the members of the cluster.
 func (h *Host) Health() *health.Monitor { return h.health }

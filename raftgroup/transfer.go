@@ -82,12 +82,12 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 	return nil
 }
 
-// transferTicks returns the number of ticks after which a leader gives up a transfer. A sick store waits until its followers would depose it.
+// transferTicks returns the number of ticks after which a leader gives up a transfer. A sick store waits until its followers have deposed it.
 // Its request is probably only late, so a new campaign would compete with that of its successor, and could win.
 func (h *Host) transferTicks() int {
 	ticks := 2 * h.cfg.ElectionTicks
 	if h.health.Sick(h.cfg.Store) {
-		ticks = max(ticks, int(deposeAfter/h.cfg.TickInterval))
+		ticks = max(ticks, int((deposeAfter+h.cfg.SupportDuration)/h.cfg.TickInterval))
 	}
 	return ticks
 }

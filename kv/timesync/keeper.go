@@ -10,9 +10,10 @@ import (
 
 const (
 	// keepsFor is the time for which the timekeeper's clock runs at full speed after a look at its lease. Its successor waits for handover,
-	// unless all nodes answer.
-	keepsFor = 3 * period
-	handover = keepsFor + silence + period
+	// unless all nodes answer. A successor that is synchronized when it finds its lease waits only for shortHandover (DESIGN.md).
+	keepsFor      = 3 * period
+	shortHandover = keepsFor + period
+	handover      = shortHandover + silence
 	// eraWait is the time after which all intervals of earlier timekeepers have expired.
 	eraWait = hlc.Validity + silence + period
 	// shrinksSoon is the width that the timekeeper's interval loses in half a minute.
@@ -26,6 +27,8 @@ type keeper struct {
 	term uint64
 	// since is the time at which the node has found the lease, or has proposed an era.
 	since time.Duration
+	// handover is how long after since a predecessor may still keep the time.
+	handover time.Duration
 	// proposed is the era that this node is about to begin, or zero.
 	proposed Era
 	// lag was the difference from the wall clocks when the era was proposed.
@@ -47,7 +50,10 @@ func (s *Synchronizer) keepTimeLocked(i *hlc.Interval, asked time.Duration) (beg
 		return false
 	}
 	if k.term != s.view.Term {
-		*k = keeper{term: s.view.Term, since: i.At}
+		*k = keeper{term: s.view.Term, since: i.At, handover: handover}
+		if i.Valid() && s.cfg.Clock.Synchronized() {
+			k.handover = shortHandover
+		}
 	}
 	// A quorum would have told this node of a later era, and of any interval.
 	informed := s.quorumLocked(i, func(p *peer) bool { return p.answered >= max(k.since, i.Since) })
@@ -66,7 +72,7 @@ func (s *Synchronizer) keepTimeLocked(i *hlc.Interval, asked time.Duration) (beg
 	s.chooseWaitsLocked(i, began)
 	i.Expires = max(i.Expires, asked+hlc.Validity)
 	resigned := func(p *peer) bool { return p.answered >= k.since && !p.last.leased }
-	if began || i.At < i.KeepsUntil || asked-k.since >= handover || s.allLocked(i, resigned) {
+	if began || i.At < i.KeepsUntil || asked-k.since >= k.handover || s.allLocked(i, resigned) {
 		i.KeepsUntil, i.Slew = asked+keepsFor, hlc.MaxSlew
 		if i.Width() == 0 && !began {
 			i.Slew = min(max(hlc.PPM(lag.Microseconds()), -hlc.MaxSlew), hlc.MaxSlew) // this rate ends the lag in a second

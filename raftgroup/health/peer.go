@@ -19,6 +19,8 @@ const (
 	// An attack is a delay of at least attackMin after a period that was not slow. A store is also suspected after suspectPeriods of
 	// them in 32 periods. This finds a process that stops for half a second every few seconds.
 	attackMin = 100 * time.Millisecond
+	// sickMin is the shortest time in the state Sick. It lets the leases leave even if one vote wavers, as it does when packets are lost.
+	sickMin = 3 * time.Second
 )
 
 // peer is a Monitor's knowledge of one store.
@@ -119,7 +121,7 @@ func (p *peer) setSick(now time.Duration, sick bool) (changed bool) {
 			p.probation = 0
 		}
 		p.state, p.probation = Sick, min(max(2*p.probation, probationMin), probationMax)
-	case !sick && p.state == Sick:
+	case !sick && p.state == Sick && now-p.since >= sickMin:
 		p.state = Recovering
 	case p.state == Recovering && now-p.since >= p.probation:
 		p.state = Well
