@@ -218,8 +218,24 @@ func (w *world) run(d time.Duration) (outage time.Duration) {
 		}
 		w.checkStaleSnapshots()
 		w.checkWaits()
+		w.checkKeepers()
 	}
 	return outage
+}
+
+// checkKeepers checks that at most one node with a valid interval keeps the time.
+func (w *world) checkKeepers() {
+	keepers := 0
+	for _, n := range w.nodes {
+		if n.clock != nil {
+			if i := n.clock.Adjust(func(*hlc.Interval) {}); i.Valid() && i.At < i.KeepsUntil {
+				keepers++
+			}
+		}
+	}
+	if keepers > 1 && w.violation == "" {
+		w.violation = fmt.Sprintf("%s: %d nodes keep the time", time.Now(), keepers)
+	}
 }
 
 // checkWaits checks that no commit may lag by more than any snapshot waits.
@@ -297,6 +313,21 @@ func TestFailOverStopsNobody(t *testing.T) {
 		w.kill(w.nodes[0])
 		require.Zero(t, w.run(20*time.Second))
 		require.Less(t, w.nodes[2].clock.Width(), ms)
+	})
+}
+
+// TestHandover transfers the lease, and stops the predecessor's synchronizer before it notices. Its clock keeps the time until its last look
+// runs out. The successor must wait for this, but not much longer.
+func TestHandover(t *testing.T) {
+	simulate(t, ms/10, extremes, func(t *testing.T, w *world) {
+		w.change(func() {
+			w.leader.stop()
+			w.cut[w.leader.id] = true
+			w.leader, w.term = w.nodes[1], w.term+1
+		})
+		require.Zero(t, w.run(shortHandover+3*period))
+		i := w.nodes[1].clock.Adjust(func(*hlc.Interval) {})
+		require.Less(t, i.At, i.KeepsUntil)
 	})
 }
 
