@@ -425,6 +425,16 @@ func (a *Alteration) verifyLater(name string) error {
 	return a.rebind(&a.check.Checks[len(a.check.Checks)-1])
 }
 
+// rebindPendingChecks binds the checks that finish will verify over the present columns of the table.
+func (a *Alteration) rebindPendingChecks() error {
+	for i := range a.check.Checks {
+		if err := a.rebind(&a.check.Checks[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // rebind binds the condition of c over the present columns of the table. It does nothing if the constraint has been dropped.
 func (a *Alteration) rebind(c *backfill.Check) error {
 	k := a.T.CheckByName(c.Name)

@@ -27,10 +27,14 @@ func (a *Alteration) errVirtual(c *catalog.Column, action, where string) error {
 // setExpression executes SET EXPRESSION.
 func (a *Alteration) setExpression(c *catalog.Column, act *ast.AlterAction) error {
 	publishes := func(m *catalog.PublicationMember) bool { return m.Object == a.T.ID }
+	// PostgreSQL adds constraints after this action, so a check that the same statement adds does not count.
+	existed := func(k catalog.Check) bool {
+		return slices.ContainsFunc(a.old.Checks, func(old catalog.Check) bool { return old.OID == k.OID })
+	}
 	switch {
 	case c.Generated == nil:
 		return a.errNotGenerated(c)
-	case c.Virtual && len(a.T.Checks) > 0:
+	case c.Virtual && slices.ContainsFunc(a.T.Checks, existed):
 		return a.errVirtual(c, "SET EXPRESSION", " in tables with check constraints")
 	case c.Virtual && slices.ContainsFunc(slices.Collect(catalog.Referring[*catalog.PublicationMember](a.Txn.Catalog, a.T.ID)), publishes):
 		return a.errVirtual(c, "SET EXPRESSION", " in tables that are part of a publication")
@@ -44,6 +48,10 @@ func (a *Alteration) setExpression(c *catalog.Column, act *ast.AlterAction) erro
 		return change.WithoutPosition(err)
 	}
 	if err := a.redefineUsers(c); err != nil {
+		return err
+	}
+	// A check that this statement has added was bound with the old expression of a virtual column.
+	if err := a.rebindPendingChecks(); err != nil {
 		return err
 	}
 	return a.regenerate(c)

@@ -276,10 +276,8 @@ func (a *Alteration) rewriteRows() error {
 		}
 	}
 	// The ordinals of columns may have changed since the checks were bound.
-	for i := range a.check.Checks {
-		if err := a.rebind(&a.check.Checks[i]); err != nil {
-			return err
-		}
+	if err := a.rebindPendingChecks(); err != nil {
+		return err
 	}
 	if err := x.Renumber(t); err != nil {
 		return err

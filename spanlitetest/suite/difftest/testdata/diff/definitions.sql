@@ -333,3 +333,13 @@ select conname from pg_constraint where conrelid = 'retyped_part'::regclass;
 alter table retyped_part rename constraint retyped_fk to own_name;
 alter table retyped_refs alter a type bigint;
 select conname from pg_constraint where conrelid = 'retyped_part'::regclass;
+
+-- A check that the same statement adds does not prevent SET EXPRESSION, and sees the new expression.
+create table reexpressed (a int, v int generated always as (a * 100) virtual);
+insert into reexpressed values (1);
+alter table reexpressed add b int check (v > 50), alter v set expression as (a * 2);
+alter table reexpressed add b int check (v < 50), alter v set expression as (a * 2);
+select * from reexpressed;
+insert into reexpressed values (30);
+alter table reexpressed alter v set expression as (a * 3);
+drop table reexpressed;
