@@ -39,6 +39,7 @@ const (
 type pointSearch struct {
 	r       *execution
 	n       *plan.PTableScan
+	codec   *run.TableCodec
 	decoder *rowenc.Decoder
 	x, y    float64
 	wanted  int
@@ -67,7 +68,7 @@ func (r *execution) nearestPoints(n *plan.PTableScan, query types.Datum, wanted 
 		return nil, nil
 	}
 	codec := run.CodecOf(n.Table)
-	s := pointSearch{r: r, n: n, wanted: wanted, maxDistance: math.Inf(1), mem: r.Mem.Pool().NewAccount()}
+	s := pointSearch{r: r, n: n, codec: codec, wanted: wanted, maxDistance: math.Inf(1), mem: r.Mem.Pool().NewAccount()}
 	defer s.mem.Close()
 	s.decoder = codec.NewDecoder(n.Index, []int{n.Table.MustOrdinal(n.Index.Columns[0].Num)})
 	if s.x, s.y = coordinatesOf(query); !(math.Hypot(s.x, s.y) <= math.MaxFloat64) { // infinite or NaN
@@ -114,7 +115,7 @@ func (s *pointSearch) readPage(span *rowenc.DirectedSpan, rows int64) (more bool
 			continue
 		}
 		if distance := math.Hypot(lastDeltaX, y-s.y); distance <= min(s.maxDistance, math.MaxFloat64) {
-			rowKey, err := run.CodecOf(s.n.Table).RowKeyOfEntry(nil, s.n.Index, key, value)
+			rowKey, err := s.codec.RowKeyOfEntry(nil, s.n.Index, key, value)
 			if err = cmp.Or(err, s.mem.Grow(nearPointBytes+int64(len(rowKey)))); err != nil {
 				return false, err
 			}
