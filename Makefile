@@ -117,8 +117,9 @@ soak: overlay     ## all generators and checkers with fresh seeds for MINUTES; C
 endurance:        ## a primary and its standby as real processes for MINUTES, under kills, schema changes and backups; fails on growth or loss
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestEndurance$$' ./internal/suite/crashtest -soak.size=$(MINUTES)
 
-sickness:         ## slow nodes, fail-overs and overload with real processes in network namespaces; needs root and an idle machine for 25 minutes
+sickness:         ## slow nodes, fail-overs and overload with real processes in network namespaces; needs root and an idle machine for 40 minutes
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestSickProcesses$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=56
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestRelapsingProcess$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=1
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestFailoverGap$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=1
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestOverloadIsNoSickness$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=2
 

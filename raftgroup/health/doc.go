@@ -20,7 +20,7 @@
 //  3. The observer suspects a peer that was slow in three of its last eight periods, or very slow three times in 18 s. So a single
 //     pause has no effect, however long it is. Each heartbeat lists the sender's suspects.
 //  4. A store is Sick while most stores suspect it, or most stores of its region do. Every store counts these votes itself. Once one
-//     store suspects a peer, the stores that get no timely answers from that peer also count as voting against it.
+//     store suspects a peer, weaker evidence is enough for the votes of the others (peer.doubted).
 //
 // A store that is no longer sick is Recovering for some time, and gets no leases meanwhile. This time doubles with each relapse. So
 // leases do not move back and forth if a store is sick again and again.

@@ -5,6 +5,7 @@ package health
 import (
 	"cmp"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -176,6 +177,25 @@ func TestLateAnswerKeepsTheVote(t *testing.T) {
 		require.Equal(t, stores{1}, w.run(beat, toJudge(silent)))
 		require.True(t, w.monitors[2].Sick(1) && w.monitors[3].Sick(1))
 	}
+}
+
+// TestLostPackets delays random answers of s1, as TCP does when it sends a segment again. Each judge sees other delays. The verdict must
+// not wait for the judge that happens to see the fewest.
+func TestLostPackets(t *testing.T) {
+	rng, late := rand.New(rand.NewPCG(1, 1)), 0
+	for range 1000 {
+		sick := usual(3).run(9*time.Second, func(a, b keys.StoreID) time.Duration {
+			if rng.Float64() < 0.2 {
+				return lateBy(200*ms, 1)(a, b)
+			}
+			return ms
+		})
+		require.Subset(t, stores{1}, sick)
+		if len(sick) == 0 {
+			late++
+		}
+	}
+	require.Less(t, late, 10)
 }
 
 func TestCutOffJudgeDoesNotVote(t *testing.T) {

@@ -47,9 +47,9 @@ type Report struct {
 	// Backlog is how long the sender has delayed its answers to heartbeats merely because it was busy. Other stores subtract it from the
 	// round trips that they measure, so that a busy store does not count as faulty.
 	Backlog time.Duration
-	// Suspects lists the stores that the sender finds abnormally slow. Unanswering lists the other stores that have not answered the
-	// sender's heartbeats in time for some periods.
-	Suspects, Unanswering []keys.StoreID
+	// Suspects lists the stores that the sender finds abnormally slow. Doubted lists further stores against which it has weaker evidence.
+	// A doubt counts as a vote only if another store suspects the same store.
+	Suspects, Doubted []keys.StoreID
 	// Shortest is the shortest round trip that the sender has ever measured to the receiver, or zero. A receiver that has restarted has
 	// lost its own measurements, and uses this value as the normal round trip. Without it, the receiver could not tell whether a round trip
 	// of 300 ms means that the sender is slow or far away.
@@ -142,8 +142,7 @@ func (m *Monitor) Shortest(to keys.StoreID) time.Duration {
 }
 
 // Advance re-evaluates which stores are abnormally slow, and returns the stores whose health state has changed. Call it before each
-// heartbeat, with this store's health report for that heartbeat. Advance adds to this report the stores that seem slow (Report.Suspects),
-// and those that do not answer in time (Report.Unanswering).
+// heartbeat, with this store's health report for that heartbeat. Advance fills in Report.Suspects and Report.Doubted.
 func (m *Monitor) Advance(now time.Duration, own *Report) (changed []keys.StoreID) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -163,8 +162,8 @@ func (m *Monitor) Advance(now time.Duration, own *Report) (changed []keys.StoreI
 		case self.Diskless:
 		case p.suspected:
 			own.Suspects = append(own.Suspects, id)
-		case p.unanswered >= suspectPeriods:
-			own.Unanswering = append(own.Unanswering, id)
+		case p.doubted():
+			own.Doubted = append(own.Doubted, id)
 		}
 	}
 	self.report = *own
@@ -249,15 +248,12 @@ func (m *Monitor) outdoneLocked(suspect *peer, delays map[*peer]delay) bool {
 }
 
 // votedSickLocked reports whether a majority finds the store id abnormally slow (sick). This is a majority either of all stores, or of the
-// stores in the same region. The caller has checked that at least one store finds it slow.
-//
-// A store that gets no timely answers from the store in question counts as voting that this store is slow. Otherwise a slow store would
-// count as healthy again when its link gets so bad that no answers arrive.
+// stores in the same region. The caller has checked that at least one store suspects it, so doubts count as votes too.
 func (m *Monitor) votedSickLocked(id keys.StoreID) bool {
 	accused := m.peers[id]
 	var all, local tally
 	for _, p := range m.peers {
-		against := slices.Contains(p.report.Suspects, id) || slices.Contains(p.report.Unanswering, id)
+		against := slices.Contains(p.report.Suspects, id) || slices.Contains(p.report.Doubted, id)
 		if p.votes(m.now) || against && m.countsAgainstLocked(p, id) {
 			if all.add(against); p.Region == accused.Region {
 				local.add(against)

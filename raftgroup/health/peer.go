@@ -144,6 +144,16 @@ func (p *peer) notePeriod(d delay, slow bool) {
 	p.suspected = max(bits.OnesCount8(p.history), bits.OnesCount32(p.attacks)) >= suspectPeriods || p.suspected && p.history != 0
 }
 
+// doubted reports whether this store joins the vote against the peer once another store suspects it. There are two reasons:
+//
+//   - The peer has not answered in time for some periods. Otherwise a slow store would count as healthy again when its link gets so bad
+//     that no answers arrive.
+//   - The peer lacks only one slow period to be suspected. Lost packets delay other answers for each observer, so the verdict would
+//     otherwise wait for the observer that happens to see the fewest delays.
+func (p *peer) doubted() bool {
+	return p.unanswered >= suspectPeriods || bits.OnesCount8(p.history) >= suspectPeriods-1
+}
+
 // setSick moves the store between the states Well, Sick and Recovering. The parameter sick is true if a majority currently votes that the
 // store is sick. setSick reports whether the state has changed.
 func (p *peer) setSick(now time.Duration, sick bool) (changed bool) {

@@ -215,6 +215,35 @@ func TestSickProcesses(t *testing.T) {
 	})
 }
 
+// TestRelapsingProcess makes a node sick in every other minute, although the table prefers it as its leaseholder. The node must get no
+// lease between the faults.
+func TestRelapsingProcess(t *testing.T) {
+	inNamespace(t, func(t *testing.T, _ uint64) {
+		c, _ := newRoutedCluster(t, 3, func(node int) []string { return []string{fmt.Sprintf("--locality=rack=%d", node)} })
+		sick := c.nodes[1]
+		c.tableOnThree()(c.nodes[0], sick)
+		require.NoError(t, sick.command(fmt.Sprintf("ALTER TABLE t SET (lease_preferences = 'rack=%d')", sick.i)))
+		c.startPatients(80 * time.Millisecond)
+		id := keys.NodeID(sick.number())
+		client, err := admin.NewClient(c.nodes[0].listen, "")
+		require.NoError(t, err)
+		defer client.Close()
+		hasLease := func() bool {
+			ranges, err := client.Ranges(t.Context())
+			return assert.NoError(t, err) && slices.ContainsFunc(ranges, func(r admin.ListedRange) bool { return r.Leaseholder == id })
+		}
+		require.True(t, hasLease())
+		for range 3 {
+			heal := sick.stutter(90*time.Millisecond, 10*time.Millisecond)
+			time.Sleep(10 * time.Second)
+			assert.Never(t, hasLease, 50*time.Second, time.Second)
+			heal()
+			require.Never(t, hasLease, time.Minute, time.Second)
+		}
+		require.Eventually(t, hasLease, 7*time.Minute, time.Second, "the node never gets its lease back")
+	})
+}
+
 // TestFailoverGap kills, pauses or isolates the leaseholder. The gap is the longest transaction of a client of another node. -soak.size
 // is the number of faults.
 func TestFailoverGap(t *testing.T) {

@@ -61,7 +61,7 @@ const (
 // Size implements transport.Message.
 func (m *Message) Size() int {
 	if r := m.Report; r != nil {
-		return messageHeader + reportHeader + storeIDSize*(len(r.Suspects)+len(r.Unanswering)) + len(m.Payload)
+		return messageHeader + reportHeader + storeIDSize*(len(r.Suspects)+len(r.Doubted)) + len(m.Payload)
 	}
 	return messageHeader + len(m.Payload)
 }
@@ -83,8 +83,8 @@ func (m *Message) AppendTo(dst []byte) []byte {
 			dst = binary.LittleEndian.AppendUint16(dst, uint16(min((d+time.Millisecond-1).Milliseconds(), math.MaxUint16)))
 		}
 		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Suspects)))
-		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Unanswering)))
-		for _, id := range slices.Concat(r.Suspects, r.Unanswering) {
+		dst = binary.LittleEndian.AppendUint16(dst, uint16(len(r.Doubted)))
+		for _, id := range slices.Concat(r.Suspects, r.Doubted) {
 			dst = binary.LittleEndian.AppendUint32(dst, uint32(id))
 		}
 	}
@@ -118,7 +118,7 @@ func (m *Message) Decode(b []byte) error {
 		for i := range count {
 			list := &m.Report.Suspects
 			if i >= suspects {
-				list = &m.Report.Unanswering
+				list = &m.Report.Doubted
 			}
 			*list, rest = append(*list, keys.StoreID(binary.LittleEndian.Uint32(rest))), rest[storeIDSize:]
 		}

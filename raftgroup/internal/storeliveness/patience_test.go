@@ -95,7 +95,7 @@ func TestLongPauseCausesNoPatience(t *testing.T) {
 
 func TestReportRoundTrip(t *testing.T) {
 	report := health.Report{DiskDelay: time.Second, Pause: 3 * time.Millisecond, Backlog: time.Minute, Shortest: time.Millisecond, Suspects: []keys.StoreID{2, 5}}
-	report.Unanswering = []keys.StoreID{7}
+	report.Doubted = []keys.StoreID{7}
 	sent := Message{Kind: Impaired, Sent: 7, Report: &report, Payload: []byte("x")}
 	var received Message
 	require.NoError(t, received.Decode(sent.AppendTo(nil)))
