@@ -38,8 +38,18 @@ func (k *keyOptions) source() (encryption.Source, error) {
 func newEncryption() *cobra.Command {
 	var a adminFlags
 	cmd := group("encryption", "Show the encryption of the stores, and rotate keys",
-		listing(&a, "status", "List the key and the progress of each node", (*admin.Client).Encryption, encryptionTable),
-		newRotate(&a),
+		encryptionListing(&a, (*admin.Client).Encryption, &cobra.Command{
+			Use:   "status",
+			Short: "List the key and the progress of each node",
+			Long:  "List the key and the progress of each node. The command fails if a node does not answer, or can no longer read its key.",
+		}),
+		encryptionListing(&a, (*admin.Client).RotateKeys, &cobra.Command{
+			Use:   "rotate",
+			Short: "Make each node adopt the first key of its key file or command",
+			Long: `Make each node read its key file, or run its key command, again. Put the new key on the
+first line, and keep the present one below it. Remove that line when the node shows the
+new key. The nodes then rewrite their files in the background.`,
+		}),
 		&cobra.Command{
 			Use:   "rotate-secrets",
 			Short: "Seal the stored credentials with a new key",
@@ -70,36 +80,22 @@ func newEncryption() *cobra.Command {
 	return cmd
 }
 
-func newRotate(a *adminFlags) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "rotate",
-		Short: "Make each node adopt the first key of its key file or command",
-		Long: `Make each node read its key file, or run its key command, again. Put the new key on the
-first line, and keep the present one below it. Remove that line when the node shows the
-new key. The nodes then rewrite their files in the background.`,
-		Args: noArgs,
-		RunE: a.action(func(ctx context.Context, c *admin.Client) error {
-			nodes, err := c.RotateKeys(ctx)
-			if err != nil {
-				return err
-			}
-			err = encryptionTable(nodes).print(os.Stdout, a.format)
-			for _, n := range nodes {
-				if n.Error != "" {
-					err = errors.Join(err, fmt.Errorf("%s: %s", n.Node, n.Error))
-				}
-			}
+// encryptionListing completes a command that lists the encryption of each node. After the list, it returns the errors of the nodes.
+func encryptionListing(a *adminFlags, ask func(*admin.Client, context.Context) ([]admin.NodeEncryption, error), cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = noArgs, a.action(func(ctx context.Context, c *admin.Client) error {
+		nodes, err := ask(c, ctx)
+		if err != nil {
 			return err
-		}),
-	}
+		}
+		t := &table{columns: []string{"node", "state", "key", "files_left"}}
+		for _, n := range nodes {
+			t.rows = append(t.rows, []string{n.Node.String(), n.State, n.Key, strconv.Itoa(n.FilesLeft)})
+			if n.Error != "" {
+				err = errors.Join(err, fmt.Errorf("%s: %s", n.Node, n.Error))
+			}
+		}
+		return errors.Join(t.print(os.Stdout, a.format), err)
+	})
 	addFormat(cmd, &a.format)
 	return cmd
-}
-
-func encryptionTable(nodes []admin.NodeEncryption) *table {
-	t := &table{columns: []string{"node", "state", "key", "files_left"}}
-	for _, n := range nodes {
-		t.rows = append(t.rows, []string{n.Node.String(), n.State, n.Key, strconv.Itoa(n.FilesLeft)})
-	}
-	return t
 }
