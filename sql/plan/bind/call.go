@@ -399,7 +399,7 @@ func (b *binder) aggCall(e *ast.FuncCall) (*plan.AggCall, error) {
 	}
 	x, err := b.pc.Registry.Call(b.s, name, args, opt)
 	if err != nil {
-		return nil, at(err, e.Pos)
+		return nil, at(b.callError(e, err), e.Pos)
 	}
 	c, ok := x.(*expr.Call)
 	if !ok {

@@ -430,6 +430,10 @@ func (b *binder) callError(e *ast.FuncCall, err error) error {
 		}
 		c.Message = strings.Replace(c.Message, "function ", "function "+e.Name.Schema+".", 1)
 	}
+	if c.Code == sqlstate.UndefinedFunction && len(e.OrderBy) > 1 && !e.WithinGroup {
+		c.Hint = "No aggregate function matches the given name and argument types. " +
+			"Perhaps you misplaced ORDER BY; ORDER BY must appear after all regular arguments of the aggregate."
+	}
 	if e == b.pc.Procedure {
 		c.Message = strings.Replace(c.Message, "function ", "procedure ", 1)
 		c.Hint = strings.Replace(c.Hint, "No function", "No procedure", 1)
