@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
+	"github.com/spanlite/spanlite/kv/store"
 	"github.com/spanlite/spanlite/raftgroup/health"
 	"github.com/spanlite/spanlite/server/internal/peer"
 	"github.com/spanlite/spanlite/server/internal/sqllayer"
@@ -41,36 +42,35 @@ func (u *upper) met(rec liveness.Record) {
 	}
 }
 
-// silent reports whether this node has received heartbeats from another node in the past, but no longer does.
-func (u *upper) silent(node keys.NodeID) bool {
+// storeOf returns the store of another node, and what the heartbeats say about the stores. It returns false if either is unknown.
+func (u *upper) storeOf(node keys.NodeID) (keys.StoreID, store.Liveness, bool) {
 	c := u.kv.Load()
 	if c == nil {
-		return false
+		return 0, nil, false
 	}
 	rec, ok := c.Registry.Node(node)
-	return ok && c.Store.Host().Liveness().StoreSilent(rec.Store)
+	return rec.Store, c.Store.Host().Liveness(), ok
+}
+
+// silent reports whether this node has received heartbeats from another node in the past, but no longer does.
+func (u *upper) silent(node keys.NodeID) bool {
+	id, stores, ok := u.storeOf(node)
+	return ok && stores.StoreSilent(id)
 }
 
 // impaired reports whether another node has announced in its heartbeats that it is unfit to lead ranges, for example because its disk
 // hangs.
 func (u *upper) impaired(node keys.NodeID) bool {
-	c := u.kv.Load()
-	if c == nil {
-		return false
-	}
-	rec, ok := c.Registry.Node(node)
-	return ok && c.Store.Host().Liveness().StoreImpaired(rec.Store)
+	id, stores, ok := u.storeOf(node)
+	return ok && stores.StoreImpaired(id)
 }
 
 // sickFor returns for how long another node has been judged abnormally slow, or zero.
 func (u *upper) sickFor(node keys.NodeID) time.Duration {
-	c := u.kv.Load()
-	if c == nil {
-		return 0
-	}
-	rec, _ := c.Registry.Node(node) // an unknown node has no verdict
-	if v := c.Store.Host().Liveness().Health().Verdict(rec.Store); v.State == health.Sick {
-		return v.For
+	if id, stores, ok := u.storeOf(node); ok {
+		if v := stores.Health().Verdict(id); v.State == health.Sick {
+			return v.For
+		}
 	}
 	return 0
 }

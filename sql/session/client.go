@@ -1,7 +1,6 @@
 package session
 
 import (
-	"cmp"
 	"context"
 	"strings"
 
@@ -199,7 +198,9 @@ func (s *State) Warning(code sqlstate.Code, format string, args ...any) {
 
 // Notice sends a message that is not an error.
 func (s *State) Notice(e *sqlstate.Error) {
-	e.Severity = cmp.Or(e.Severity, "NOTICE")
+	if e.Severity == "" {
+		e.Severity = "NOTICE"
+	}
 	if e.Severity == "WARNING" && s.OnWarning != nil {
 		s.OnWarning(e)
 	}
