@@ -84,6 +84,18 @@ func (t *Txn) recordReads(ctx context.Context) error {
 	return t.refreshSpans(ctx, nil, nil, t.meta.ReadTS, kv.WaitBlock)
 }
 
+// verifyIfUnguarded keeps the snapshot repeatable if a locking read has moved it beyond the guarantee of its locks (kv.Op.Until).
+//
+// For example, T locks k, and finds k@20. The reply is delayed. A failover loses the lock, and W commits k@40. T then moves its snapshot to
+// the present time, 50, and its next read of k would return another value. So T verifies its lagging reads at once, and fails. The
+// parameter sent is the snapshot with which the read was sent.
+func (r *reading) verifyIfUnguarded(ctx context.Context, sent, until hlc.Timestamp) error {
+	if ts := r.timestamp(); ts == sent || ts < until {
+		return nil
+	}
+	return r.t.recordReads(ctx)
+}
+
 // recordForCommit keeps the reads of a SERIALIZABLE transaction valid after the commit has released their locks. Without it, a waiting
 // transaction could write such a row below the commit timestamp. So it adds these reads to the timestamp caches (recordReads). It skips the
 // keys that the transaction has written, because later writers must commit above the new versions anyway. It does nothing at the other

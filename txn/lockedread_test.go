@@ -262,3 +262,28 @@ func TestUndoneReadsStayValid(t *testing.T) {
 	require.NoError(t, errors.Join(write(ctx, w, "b", "w"), w.Commit(ctx)))
 	require.Greater(t, w.CommitTimestamp(), x.CommitTimestamp())
 }
+
+// TestLateReplyOfLockingRead loses the lock of an existing row while the reply is under way. The snapshot must not then move above a
+// change of that row.
+func TestLateReplyOfLockingRead(t *testing.T) {
+	eachSnapshotLevel(t, func(t *testing.T, level kv.Isolation) {
+		for _, how := range []string{"get", "skip locked"} {
+			t.Run(how, func(t *testing.T) {
+				ctx, c := t.Context(), newCluster(t, txn.Config{})
+				x := beginSlowly(t, c, level, func() {
+					c.newLease("b")
+					c.put("b", "second")
+				})
+				c.put("b", "first")
+				err := lockedReads[how](ctx, x)
+				if _, retry := errors.AsType[*kv.RetryError](err); retry {
+					return
+				}
+				require.NoError(t, err)
+				value, err := read(ctx, x, "b")
+				require.NoError(t, err)
+				require.Equal(t, "first", value)
+			})
+		}
+	})
+}

@@ -318,19 +318,21 @@ func (r *reading) noteKeys(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy)
 	if !protected && r.timestamp() != sent && len(ops) > 1 {
 		return r.readAgain(ctx, ops, wait)
 	}
+	until := hlc.Max
 	for i := range ops {
 		switch op := &ops[i]; {
 		case skipped(op, wait):
 		case !leftUnlocked(op):
 			r.noteLockedVersion(op.Key, sent, op.TS)
 			r.notePoint(op.Key, op.Lock)
+			until = min(until, op.Until)
 		case r.isolation() == kv.ReadCommitted: // it uses the newest version, whatever its snapshot is
 			r.use()
 		default: // the snapshot has moved no further than the version, so the read is as good as a plain one
 			r.noteRead(op.Key, nil)
 		}
 	}
-	return nil
+	return r.verifyIfUnguarded(ctx, sent, until)
 }
 
 // readAgain reads the keys of a batch of locking reads a second time, without locks, and adds them to the read set. It is needed if the

@@ -333,7 +333,7 @@ func (r *reading) noteLockedPage(ctx context.Context, p *Page, op *kv.Op, offset
 			}
 			r.noteRead(l.Key, nil)
 		}
-		return nil
+		return r.verifyIfUnguarded(ctx, sent, op.Until)
 	}
 	read := p.covered()
 	r.noteRead(read.Start, read.End)
