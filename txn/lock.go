@@ -178,9 +178,10 @@ func (t *Txn) UnlockKeysSince(ctx context.Context, ks [][]byte, seq uint32) erro
 			return err
 		}
 	}
-	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
-		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return l.Seq > seq && listed(l.Key) })
-	})
+	released := func(l kv.LockedKey) bool { return l.Seq > seq && listed(l.Key) }
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey { return slices.DeleteFunc(locks, released) })
+	// The callers discard the values of these reads. A remaining commit dependency would make confirm lock the key again.
+	t.locks.dependencies = slices.DeleteFunc(t.locks.dependencies, released)
 	b := t.extraBatch(len(ks))
 	for i, key := range ks {
 		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: key, UnlockFrom: seq + 1}

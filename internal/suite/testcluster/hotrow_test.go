@@ -174,3 +174,44 @@ func TestHotRowAsMutex(t *testing.T) {
 		require.Equal(t, "UPDATE 1", tag)
 	})
 }
+
+// TestHotRowOutsideSnapshot updates a contended row that was inserted after the snapshot. The UPDATE must find nothing, and keep no lock.
+func TestHotRowOutsideSnapshot(t *testing.T) {
+	const update = "UPDATE hot SET n = n + 1 WHERE id = 2"
+	for _, name := range []string{"alone", "with a further writer"} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c, first := startHotRow(t)
+				second, third := readCommitted(t, c, 1), readCommitted(t, c, 1)
+				exec(t, third, update)
+				exec(t, second, update)
+				exec(t, second, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT count(*) FROM hot")
+				exec(t, first, "INSERT INTO hot VALUES (2, 'b', 0, 0)")
+				exec(t, first, update) // makes the row hot
+				exec(t, first, "BEGIN; "+update)
+				var wg sync.WaitGroup
+				wg.Go(func() {
+					_, err := first.Exec(t.Context(), "COMMIT")
+					assert.NoError(t, err)
+				})
+				if name != "alone" {
+					wg.Go(func() {
+						time.Sleep(10 * time.Millisecond)
+						_, err := third.Exec(t.Context(), update)
+						assert.NoError(t, err)
+					})
+				}
+				time.Sleep(5 * time.Millisecond)
+				tag, err := second.Tag(t.Context(), update)
+				assert.NoError(t, err, Detail(err))
+				assert.Equal(t, "UPDATE 0", tag)
+				if name != "alone" {
+					exec(t, second, "ROLLBACK")
+				}
+				wg.Wait()
+				_, err = first.Exec(t.Context(), "SELECT FROM hot WHERE id = 2 FOR UPDATE NOWAIT")
+				require.NoError(t, err)
+			})
+		})
+	}
+}
