@@ -342,9 +342,11 @@ func (r *reading) noteKeys(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy)
 // batch may have returned the old value of a, but the new value of b. The second read sees both keys at the new snapshot.
 func (r *reading) readAgain(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy) error {
 	b := r.t.extraBatch(0)
-	var locked []*kv.Op
+	var locked, taken []*kv.Op
 	for i := range ops {
-		if op := &ops[i]; !skipped(op, wait) {
+		if op := &ops[i]; leftUnlocked(op) && op.Found && op.TS > r.timestamp() {
+			taken = append(taken, op) // the key is taken, although the snapshot does not show it (Locking.AcceptNewer)
+		} else if !skipped(op, wait) {
 			op.Value = nil // free the memory
 			locked, b.Ops = append(locked, op), append(b.Ops, kv.Op{Kind: kv.OpGet, Key: op.Key, MaxBytes: op.MaxBytes})
 		}
@@ -353,7 +355,11 @@ func (r *reading) readAgain(ctx context.Context, ops []kv.Op, wait kv.WaitPolicy
 		return err
 	}
 	for i, op := range locked {
+		b.Ops[i].Result |= op.Result & kv.Unlocked
 		*op = b.Ops[i]
+	}
+	for _, op := range taken {
+		r.noteRead(op.Key, nil)
 	}
 	return r.noteKeys(ctx, b.Ops, kv.WaitBlock)
 }

@@ -118,3 +118,19 @@ func tryKeys(ctx context.Context, x *txn.Txn, reads []txn.Read) (ok bool, err er
 	}
 	return err == nil, err
 }
+
+// TestUniquenessCheckMovesSnapshot checks two new keys at once. The first was deleted after the snapshot, which moves the snapshot. The
+// second was inserted even later. It must be reported as taken, or be locked.
+func TestUniquenessCheckMovesSnapshot(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	c.put("a", "old")
+	x := c.db.Begin(txn.Options{Isolation: kv.RepeatableRead})
+	defer x.Close()
+	c.put("a", "")
+	c.put("b", "taken")
+	reads := readsOf(txn.Locking{Strength: kv.LockUpdate, IfAbsent: true, AcceptNewer: true}, "a b")
+	require.NoError(t, x.ReadKeys(ctx, txn.Snapshot{}, reads, txn.KeyOptions{}))
+	require.True(t, reads[1].Found)
+	require.False(t, reads[1].Locked)
+	require.Equal(t, "a", lockedOf(t, c, "a b"))
+}
