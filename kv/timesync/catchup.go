@@ -55,11 +55,24 @@ func (s *Synchronizer) catchUpLocked(i *hlc.Interval, informed bool) {
 		*c = catchUp{}
 	}
 	switch {
-	case c.era == 0 && informed && s.eraIsDurableLocked(i):
+	case c.era == 0 && informed && s.eraIsDurableLocked(i) && !s.wouldWidenLocked(i):
 		s.era = s.era.next(s.keeper.term)
 		s.cfg.Disk.StoreEra(s.era)
 		*c = catchUp{era: s.era, announced: i.At}
 	case c.era != 0 && s.earlierErasEndedLocked(i, c.announced):
 		i.Earliest, *c = i.Latest, catchUp{done: true}
 	}
+}
+
+// wouldWidenLocked reports whether this node must postpone a new era, because the era would make its peers far more uncertain.
+//
+// In a new era, each peer derives its interval from this node's, and adds the round trip. For example, a congested node wins the lease of
+// range 1. Its peers have an uncertainty of 2 ms, and would get one of 300 ms. So the node waits, and loses the lease meanwhile (package
+// health). A node that still has the lease after eraWait is distant rather than slow, and proceeds.
+func (s *Synchronizer) wouldWidenLocked(i *hlc.Interval) bool {
+	losesLittle := func(p *peer) bool {
+		present, future := p.last.latest-p.last.earliest, i.Width()+p.last.age(p.arrived)
+		return !p.last.valid || future <= 2*present+outageUncertainty
+	}
+	return i.At-s.keeper.since < eraWait && !s.quorumLocked(i, losesLittle)
 }

@@ -112,7 +112,7 @@ func (s *Synchronizer) needsEraLocked(i *hlc.Interval, lag time.Duration) bool {
 	case i.Latest == 0:
 		return s.allHeardLocked(i, func(p *peer) bool { return !p.last.valid })
 	case i.Width() > hlc.MaxWidth/2:
-		return true
+		return !s.wouldWidenLocked(i)
 	case i.Width() > outageUncertainty && !i.Valid() && s.allLocked(i, func(*peer) bool { return true }):
 		return true // after an outage, and if no node is missing, an era costs less than a wide interval
 	case i.Slow:

@@ -630,3 +630,57 @@ func TestStaleSnapshotsAcrossEras(t *testing.T) {
 		})
 	}
 }
+
+// TestCongestedLeaseholder gives a new term of the lease to a node behind a congested link, and takes the lease away after two seconds,
+// as package health does. The healthy nodes must keep their time.
+func TestCongestedLeaseholder(t *testing.T) {
+	for name, holder := range map[string]int{"re-elected": 0, "successor": 1} {
+		for _, delay := range []time.Duration{100 * ms, 300 * ms} {
+			for _, before := range []time.Duration{0, 2 * time.Second} {
+				t.Run(fmt.Sprint(name, "/", delay, "/", before), func(t *testing.T) {
+					simulate(t, ms/10, extremes, func(t *testing.T, w *world) {
+						w.slow(holder, delay)
+						w.run(before)
+						var outage, widest time.Duration
+						watch := func(d time.Duration) {
+							for range d / step {
+								if w.run(step); !w.nodes[2].synchronized() {
+									outage += step
+								} else {
+									widest = max(widest, w.nodes[2].clock.Width())
+								}
+							}
+						}
+						w.change(func() { w.leader, w.term = w.nodes[holder], w.term+1 })
+						watch(2 * time.Second)
+						w.change(func() { w.leader, w.term = w.nodes[2], w.term+1 })
+						watch(10 * time.Second)
+						require.Zero(t, outage)
+						require.Less(t, widest, 20*ms)
+					})
+				})
+			}
+		}
+	}
+}
+
+// TestWideSuccessor lets a node that has restarted behind a congested link succeed a dead timekeeper.
+func TestWideSuccessor(t *testing.T) {
+	simulate(t, ms/10, make([]hlc.PPM, 5), func(t *testing.T, w *world) {
+		w.slow(1, 150*ms)
+		w.kill(w.nodes[1])
+		w.start(w.nodes[1])
+		w.run(3 * time.Second)
+		w.kill(w.nodes[0])
+		var outage time.Duration
+		for i := range 10 * time.Second / step {
+			if i == 3500*ms/step { // package health takes the lease away
+				w.change(func() { w.leader, w.term = w.nodes[2], w.term+1 })
+			}
+			if w.run(step); !w.nodes[2].synchronized() {
+				outage += step
+			}
+		}
+		require.Zero(t, outage)
+	})
+}
