@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -41,4 +42,31 @@ func TestJournalSparesReserve(t *testing.T) {
 	c.Must(ctx, "ALTER TABLE t ADD w int; TRUNCATE t")
 	require.Equal(t, "[DELETE] [DELETE] [DELETE] [DELETE] [TRUNCATE]", c.Line(`SELECT split_part(data, ': ', 2)
 		FROM pg_logical_slot_get_changes('s', NULL, NULL) WHERE data LIKE 'table public.t:%' OR data LIKE '%refused%'`))
+}
+
+// TestCopiesFailOnFullDisk runs the statements that copy rows in jobs. A job that retried would keep the disk full for all clients.
+func TestCopiesFailOnFullDisk(t *testing.T) {
+	t.Parallel()
+	ctx, dir := t.Context(), t.TempDir()
+	var available atomic.Int64
+	available.Store(1 << 30)
+	cfg := inMemory()
+	cfg.hooks.disk = func() (int64, int64) { return 2 << 30, available.Load() }
+	c := sqlclient.Connect(t, ctx, startNode(t, cfg))
+	c.Must(ctx, "CREATE TABLE t AS SELECT g AS k, repeat('x', 100) AS v FROM generate_series(1, 20000) g; CREATE TABLE probe ()")
+	c.Must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
+
+	available.Store(100 << 20)
+	require.Eventually(t, func() bool { return sqlclient.Code(c.Exec(ctx, "INSERT INTO probe DEFAULT VALUES")) == "53100" }, time.Minute, 10*time.Millisecond)
+	c.Must(ctx, "SET statement_timeout = '20s'")
+	for _, text := range []string{
+		fmt.Sprintf("RESTORE TABLE t AS u FROM '%s'", dir),
+		fmt.Sprintf("RESTORE DATABASE defaultdb AS restored FROM '%s'", dir),
+		"CREATE INDEX ON t (k)",
+		"CREATE INDEX CONCURRENTLY ON t (v)",
+		"ALTER TABLE t ALTER k TYPE text",
+		"CREATE TABLE u AS TABLE t",
+	} {
+		assert.Equal(t, "53100", sqlclient.Code(c.Exec(ctx, text)), text)
+	}
 }

@@ -3,7 +3,6 @@ package backupjob
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -56,7 +55,7 @@ func (b *Service) IngestForPeer(ctx context.Context, req ingestRequest) (reply i
 		return reply, err
 	}
 	reply.Tally, err = clone.CopyParts(ctx, b.Schema.Config.DB, backupOrigin{b, req.Place, loc, snapshot}, req.Parts)
-	if e, ok := errors.AsType[*sqlstate.Error](err); ok && ctx.Err() == nil {
+	if e, ok := clone.FinalError(err); ok && ctx.Err() == nil {
 		reply.Code, reply.Message, err = e.Code, e.Message, nil
 	}
 	reply.Now = b.Clock.Stamp()

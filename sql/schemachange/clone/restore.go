@@ -133,14 +133,22 @@ func Restore(ctx context.Context, e *change.Node, run *job.Run, task RestoreTask
 	if err = e.Transact(ctx, nil, func(x *change.Txn) error { return a.attempt(x, from) }); err == nil {
 		return a.tally.Rows, nil
 	}
-	// Errors of the backup and of the statement are final. Others come from the cluster, which recovers.
-	failure, final := errors.AsType[*sqlstate.Error](err)
+	failure, final := FinalError(err)
 	if !final || ctx.Err() != nil || kv.IsAmbiguous(err) {
 		return nil, err
 	}
 	return nil, cmp.Or(run.Checkpoint(ctx, func(s *job.State) {
 		s.Progress, _ = json.Marshal(restoreProgress{Space: a.progress.Space, Detail: failure.Detail, Hint: failure.Hint})
-	}), job.Permanent(err))
+	}), job.Permanent(failure))
+}
+
+// FinalError returns the error with which a restore fails, or false if the job must retry. Errors of the backup and of the statement are
+// final. So is a full disk, because the retries would keep it full for all clients. Other errors come from the cluster, which recovers.
+func FinalError(err error) (*sqlstate.Error, bool) {
+	if _, full := errors.AsType[*kv.DiskFullError](err); full {
+		return sqlstate.From(err), true
+	}
+	return errors.AsType[*sqlstate.Error](err)
 }
 
 // CleanRestore is the Clean method of the job's worker.
