@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/server/admin"
 	"github.com/spanlite/spanlite/server/topology"
 )
 
@@ -32,4 +33,18 @@ func TestMigrateUsage(t *testing.T) {
 		cmd.SilenceErrors, cmd.SilenceUsage = true, true
 		require.ErrorAs(t, cmd.Execute(), new(usageError), args)
 	}
+}
+
+func TestBlockedReclaimFails(t *testing.T) {
+	hourAgo := time.Now().Add(-time.Hour)
+	require.Error(t, printReclaimed(admin.Reclaimed{HeldBy: "a paused schedule", UpTo: hourAgo}, 0))
+	require.NoError(t, printReclaimed(admin.Reclaimed{HeldBy: "a paused schedule", UpTo: hourAgo, Ranges: 1}, 0))
+	require.NoError(t, printReclaimed(admin.Reclaimed{HeldBy: "the standby cluster", UpTo: time.Now()}, 0))
+	require.NoError(t, printReclaimed(admin.Reclaimed{UpTo: hourAgo}, time.Hour))
+}
+
+func TestRemedyNamesOneHost(t *testing.T) {
+	target := remedyTarget{host: "db1"}
+	require.Equal(t, "spanlite encryption status --host=db1", target.complete("spanlite encryption status"))
+	require.Equal(t, "spanlite encryption status --host=STANDBY", target.complete("spanlite encryption status --host=STANDBY"))
 }

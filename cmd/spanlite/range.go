@@ -152,7 +152,8 @@ This gives up history for good. In each range that has at least 1 MB to free,
 AS OF SYSTEM TIME and UNDROP then reach back only as far as --keep, for all its
 tables. Schedules of backups first copy what they lack, so their backups stay
 complete. Versions that open transactions, unfinished backups, change feeds, slots,
-a standby or branches still need are kept.`,
+a standby or branches still need are kept. If nothing is freed for this reason, the
+command fails.`,
 		Example: "  spanlite range reclaim --keep=10m  # destroys the history before the last ten minutes\n" +
 			"  spanlite range reclaim --keep=0s   # destroys the history up to now",
 		Args: cobra.NoArgs,
@@ -165,22 +166,34 @@ a standby or branches still need are kept.`,
 				if err != nil {
 					return err
 				}
-				upTo := r.UpTo.UTC().Format(time.DateTime + " UTC")
-				if r.HeldBy != "" {
-					warn(fmt.Sprintf("the versions since %s are kept for %s", upTo, r.HeldBy))
-				}
-				if r.InUse {
-					warn("some dropped tables or indexes are still in use; repeat the command when older transactions have ended")
-				}
-				if r.Ranges == 0 {
-					fmt.Printf("no range has 1 MB of old versions from before %s\n", upTo)
-					return nil
-				}
-				fmt.Printf("removed %d MB of old versions from before %s (ranges: %d); the nodes free the space in the background\n", r.Bytes>>20, upTo, r.Ranges)
-				return nil
+				return printReclaimed(r, keep)
 			})
 		},
 	}
 	cmd.Flags().DurationVar(&keep, "keep", 0, "how much of the recent history stays")
 	return cmd
+}
+
+// heldBackMin is how much more history than requested a reader must keep to make 'range reclaim' fail. Even a healthy standby or
+// replication slot is slightly behind.
+const heldBackMin = 10 * time.Second
+
+// printReclaimed reports the result of 'range reclaim'. It returns an error if a reader has prevented the command from freeing anything.
+func printReclaimed(r admin.Reclaimed, keep time.Duration) error {
+	upTo := r.UpTo.UTC().Format(time.DateTime + " UTC")
+	if r.HeldBy != "" {
+		warn(fmt.Sprintf("the versions since %s are kept for %s", upTo, r.HeldBy))
+	}
+	if r.InUse {
+		warn("some dropped tables or indexes are still in use; repeat the command when older transactions have ended")
+	}
+	switch {
+	case r.Ranges > 0:
+		fmt.Printf("removed %d MB of old versions from before %s (ranges: %d); the nodes free the space in the background\n", r.Bytes>>20, upTo, r.Ranges)
+	case r.InUse || r.HeldBy != "" && time.Since(r.UpTo) > keep+heldBackMin:
+		return errors.New("no space was freed")
+	default:
+		fmt.Printf("no range has 1 MB of old versions from before %s\n", upTo)
+	}
+	return nil
 }

@@ -114,10 +114,15 @@ func (a *Service) describeHolder(ctx context.Context, name, transaction string) 
 	case job.ProtectionKind:
 		schedules, _ := a.sql.Backups.Schedules(ctx) // without them, the number of the job must do
 		for _, s := range schedules {
-			if fmt.Sprint(s.Job) == rest {
-				return fmt.Sprintf("the backup schedule %q (job %d, %s), which has not copied them yet; "+
-					"'spanlite backup schedule list' shows its errors; repeat the command after its backup", s.Name, s.Job, s.Status)
+			if fmt.Sprint(s.Job) != rest {
+				continue
 			}
+			advice := "'spanlite backup schedule list' shows its errors"
+			if s.Status == job.Paused.String() {
+				advice = "run RESUME JOB " + rest
+			}
+			return fmt.Sprintf("the backup schedule %q (job %d, %s), which has not copied them yet; %s; repeat the command after its backup",
+				s.Name, s.Job, s.Status, advice)
 		}
 		return "job " + rest + ", which spanlite_jobs describes"
 	}

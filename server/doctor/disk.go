@@ -187,6 +187,7 @@ func checkSpace(e *exam) {
 			f = e.report(Warning, "disk-full", n.ID, "The disk of %s is nearly full: %s of %s are free.", n.ID, size(free), size(n.CapacityBytes))
 		}
 		f.statement("SELECT database, name, pg_size_pretty(bytes) FROM spanlite_tables ORDER BY bytes DESC LIMIT 10").
-			hint("The command lists the largest tables. Enlarge the disk %s, add a node, or delete data. %s", n.place(), reclaimAdvice)
+			hint("The command lists the largest tables, but not dropped ones, which still need their space. "+
+				"Enlarge the disk %s, add a node, or delete data. %s", n.place(), reclaimAdvice)
 	}
 }

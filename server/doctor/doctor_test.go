@@ -252,6 +252,9 @@ func TestExamine(t *testing.T) {
 			warning slot-lost 0: The replication slot gone is lost, so its consumer gets no more changes.`},
 		{"standby behind", 1, func(f *Facts) { f.Work.Standby = Standby{Lag: 5 * time.Minute, LagMax: time.Hour} },
 			"warning standby-lag 0: The standby cluster lacks the changes of the last 5 minutes."},
+		{"former primary dies after a switch", 1, func(f *Facts) {
+			f.Work.Standby = Standby{Copying: true, Switched: ago(5 * time.Minute), Lag: 5 * time.Minute, LagMax: time.Hour}
+		}, "warning standby-lag 0: The standby cluster lacks the changes of the last 5 minutes."},
 		{"standby lost", 1, func(f *Facts) { f.Work.Standby = Standby{Follows: true, Lag: 5 * time.Hour, LagMax: time.Hour} },
 			"warning standby-lost 0: The standby cluster lacks the last 5 hours, and the primary no longer keeps this history."},
 		{"fenced", 1, func(f *Facts) { f.Work.Standby.Fenced = true },

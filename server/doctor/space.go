@@ -35,7 +35,7 @@ func checkHeldSpace(e *exam) {
 		if s.Paused || s.Failing {
 			f.hint("Resume or repair the schedule. If you drop it instead, the changes that it has not copied can never be restored.")
 		} else {
-			f.hint("A reclaim or a full disk makes the schedule back up at once, so the backups lose nothing. %s", reclaimAdvice)
+			f.hint("The schedule backs up before a reclaim, and every five minutes while a disk is full. So the backups lose nothing. %s", reclaimAdvice)
 		}
 	}
 	if s := w.Standby; !s.Follows && s.Lag <= s.LagMax && e.holdsSpace(e.Now.Add(-s.Lag)) {

@@ -194,11 +194,12 @@ func checkStandby(e *exam) {
 	case s.Lag > s.LagMax:
 		e.report(Warning, "standby-lost", 0, "The standby cluster lacks the last %s, and the primary no longer keeps this history.", period(s.Lag)).
 			remedy(status).hint("Run 'spanlite standby follow --copy' on the standby, or 'spanlite standby forget' on the primary.")
-	case s.Copying:
-		e.report(Notice, "standby-lag", 0, "The standby cluster has no complete copy yet, so it cannot be promoted.").remedy(status)
+	case s.Copying && (s.Switched.IsZero() || s.Lag < standbyLagMax): // a former primary has all rows, and needs only seconds
+		e.report(Notice, "standby-lag", 0, "The standby cluster has no complete copy yet, so it cannot be promoted.").
+			remedy(status).hint("The command shows the progress.")
 	case s.Lag >= standbyLagMax:
 		e.report(Warning, "standby-lag", 0, "The standby cluster lacks the changes of the last %s.", period(s.Lag)).
-			remedy(status).hint("The command shows the last error. The primary keeps old versions for the standby meanwhile.")
+			remedy(status).hint("The command shows the last error. If there is none, check that the standby runs. The primary keeps old versions for the standby meanwhile.")
 	}
 }
 

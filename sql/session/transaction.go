@@ -268,10 +268,14 @@ func ReadOnlyError(what string) error {
 
 // CheckWritable returns an error for a statement that writes, if the transaction is read-only.
 func (s *State) CheckWritable(st ast.Statement) error {
-	if s.ReadOnly() {
-		return ReadOnlyError(ast.CommandName(st))
+	if !s.ReadOnly() {
+		return nil
 	}
-	return nil
+	err := ReadOnlyError(ast.CommandName(st))
+	if s.InRecovery() {
+		return sqlstate.From(err).WithHint("This cluster is not the primary. spanlite standby status shows the other cluster.")
+	}
+	return err
 }
 
 // CheckWritablePlan is like CheckWritable, but for a statement with a plan. A read-only transaction may write temporary tables, unless

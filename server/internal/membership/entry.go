@@ -136,7 +136,9 @@ func (e *Entry) Identify(ctx context.Context) error {
 	if e.Identity.Node != 0 {
 		return nil
 	}
-	if len(e.Join) > 0 {
+	if e.Record().Gateway {
+		e.State.WaitFor("The gateway waits until it reaches its cluster. During a switch to the standby, this takes a moment.")
+	} else if len(e.Join) > 0 {
 		e.State.WaitFor("The node waits for a cluster to join, or for \"spanlite init\" to make one.")
 	}
 	a, err := e.run(ctx)
