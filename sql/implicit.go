@@ -33,7 +33,7 @@ func (b *block) enterImplicit(st ast.Statement) {
 	if b.state.Txn.KV == nil {
 		b.state.StartModes()
 	}
-	b.state.Txn.Block, b.state.Txn.OneMessage = session.BlockImplicit, false
+	b.state.Txn.Block, b.state.Txn.Implicit.OneMessage = session.BlockImplicit, false
 }
 
 // isAlone reports whether the client has already sent the Sync that ends the transaction of an Execute message.
@@ -85,7 +85,7 @@ func (s *Session) conclude(x execution, send func() error) error {
 		return send()
 	}
 	claims := s.state.Txn.KV.HasClaims() // the commit checks the keys of the statement, so its error is that of the statement
-	if x.extended && !s.state.Txn.EndsWithStatement && !claims {
+	if x.extended && !s.state.Txn.Implicit.EndsWithStatement && !claims {
 		if err := send(); err != nil {
 			return err
 		}
@@ -102,7 +102,7 @@ func (s *Session) conclude(x execution, send func() error) error {
 
 // endsTransaction reports whether the implicit transaction ends with the statement.
 func (x execution) endsTransaction(t *session.Txn) bool {
-	return t.Block == session.BlockNone && x.alone || t.Block == session.BlockImplicit && (x.last || t.EndsWithStatement)
+	return t.Block == session.BlockNone && x.alone || t.Block == session.BlockImplicit && (x.last || t.Implicit.EndsWithStatement)
 }
 
 // Sync commits the implicit transaction, and returns the status for ReadyForQuery. The status is valid even if there is an error.

@@ -47,13 +47,23 @@ type retryPolicy struct {
 	newTxn, alone bool
 }
 
+// catchUpsMax limits the calls of State.CatchUpAfterLock in one attempt. Each costs a round trip, and a statement can take a lock for each
+// of its rows.
+const catchUpsMax = 8
+
 // statement calls run, and again after each conflict that the policy lets it repeat. restarted tells run that the transaction is new,
 // and so may be its catalog.
 func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) error {
 	restarted := false
 	for attempt := 0; ; attempt++ {
 		before := r.begin(policy.undoes)
+		if restarted {
+			r.state.Txn.CatchUps = catchUpsMax
+		}
 		err := run(restarted)
+		if restarted {
+			r.state.Txn.CatchUps = 0
+		}
 		if err == nil || attempt == query.RetriesMax {
 			before.finished()
 			return err

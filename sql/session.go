@@ -434,7 +434,7 @@ func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 	}
 	if !alone {
 		s.block.enterImplicit(st.AST)
-		s.state.Txn.OneMessage = true
+		s.state.Txn.Implicit.OneMessage = true
 	}
 	p := &s.portals.unnamed
 	if err := s.bindDirect(p, st); err != nil {

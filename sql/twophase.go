@@ -30,7 +30,7 @@ func (b *block) prepareTransaction(st *ast.PrepareTransaction) (session.Tag, err
 	case session.BlockNone, session.BlockImplicit:
 		b.state.Warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
 		// As in PostgreSQL, the earlier statements of the same Query message are prepared.
-		if b.state.Txn.Block == session.BlockNone || !b.state.Txn.OneMessage {
+		if b.state.Txn.Block == session.BlockNone || !b.state.Txn.Implicit.OneMessage {
 			return session.Tag{Name: "ROLLBACK"}, nil
 		}
 	case session.BlockFailed:

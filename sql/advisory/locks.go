@@ -159,6 +159,7 @@ func keyOf(args []types.Datum) lockID {
 // lock acquires a lock. If try is true, it returns false instead of waiting.
 func (ls *Locks) lock(ctx context.Context, key lockID, mode int, forTxn, try bool) (bool, error) {
 	held := ls.held[mode][key]
+	mayWait := held == nil && !try
 	if held == nil {
 		if err := ls.state.Memory.Retained.Grow(lockBytes); err != nil {
 			return false, err
@@ -181,6 +182,9 @@ func (ls *Locks) lock(ctx context.Context, key lockID, mode int, forTxn, try boo
 	} else {
 		held.session++
 		ls.recent = append(ls.recent, grant{key, mode})
+	}
+	if mayWait {
+		return true, ls.state.CatchUpAfterLock(ctx)
 	}
 	return true, nil
 }

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"math"
 	"time"
@@ -62,6 +64,26 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 		return s.Node.Catalog.Sync(s.Ctx)
 	}
 	return nil
+}
+
+// CatchUpAfterLock moves the snapshot of a repeated SERIALIZABLE statement to the present, if its reads so far are still valid. Call it
+// after the statement has got a table lock or an advisory lock.
+//
+// For example, a trigger locks a table and then reads its last row. The statement took its snapshot before it waited for the lock. So it
+// misses the row of the previous holder, and its commit fails. PostgreSQL returns 40001 here. Spanlite repeats the statement, but each
+// attempt would queue for the lock and fail again, for minutes if the queue is long. Only repeated statements catch up, so that the first
+// attempt reads what it would read in PostgreSQL.
+func (s *State) CatchUpAfterLock(ctx context.Context) error {
+	t := s.Txn.KV
+	if s.Txn.CatchUps == 0 || t == nil || t.Isolation() != kv.Serializable || s.ReadOnly() || s.ReadsPast() {
+		return nil
+	}
+	s.Txn.CatchUps--
+	err := t.Advance(ctx)
+	if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetrySerializable {
+		return nil // the transaction keeps its snapshot
+	}
+	return err
 }
 
 // TablesValidFrom is catalog.Snapshot.TablesValidFrom for the session's database and the present catalog.

@@ -35,11 +35,8 @@ const (
 
 // Txn is the state of a session's transaction.
 type Txn struct {
-	Block blockState
-	// OneMessage says in the state BlockImplicit that the statements are those of one Query message.
-	OneMessage bool
-	// EndsWithStatement says in the state BlockImplicit that the transaction ends with the running statement.
-	EndsWithStatement bool
+	Block    blockState
+	Implicit ImplicitBlock
 	// HeldBytes is the part of the retained memory that the transaction's savepoints and notifications use.
 	HeldBytes int64
 	// KV is the underlying transaction. It is nil until a statement needs one.
@@ -83,6 +80,8 @@ type Txn struct {
 	LastDefinition uint32
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
 	Reading bool
+	// CatchUps is how often State.CatchUpAfterLock may still move the snapshot. It is zero unless the server repeats the statement.
+	CatchUps int
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
@@ -90,6 +89,14 @@ type Txn struct {
 	// generation is that of the node's catalog when the transaction began.
 	generation uint64
 	Numbers    TxnNumbers
+}
+
+// ImplicitBlock describes a transaction in the state BlockImplicit.
+type ImplicitBlock struct {
+	// OneMessage means that the statements are those of one Query message.
+	OneMessage bool
+	// EndsWithStatement means that the transaction ends with the running statement.
+	EndsWithStatement bool
 }
 
 // TxnNumbers is what a transaction has told its client about the numbers of transactions.
@@ -110,14 +117,14 @@ func (t *Txn) SnapshotMoves() bool { return t.Isolation == kv.ReadCommitted }
 // InBlock reports whether statements such as LOCK TABLE are permitted, which have no effect after the end of the transaction.
 // As in PostgreSQL, a pipeline counts as a block from its second statement on.
 func (t *Txn) InBlock() bool {
-	return t.Block == BlockOpen || t.Block == BlockImplicit && (t.OneMessage || t.Statements > 0)
+	return t.Block == BlockOpen || t.Block == BlockImplicit && (t.Implicit.OneMessage || t.Statements > 0)
 }
 
 // RunAlone reports whether a statement that is not allowed in a transaction block may run. As in PostgreSQL, it must be alone in its
 // Query message, or the first of a pipeline. In a pipeline it commits at once, so that no later error can undo only a part of it.
 func (t *Txn) RunAlone() bool {
-	t.EndsWithStatement = t.Block == BlockImplicit && !t.OneMessage && t.Statements == 0
-	return t.Block == BlockNone || t.EndsWithStatement
+	t.Implicit.EndsWithStatement = t.Block == BlockImplicit && !t.Implicit.OneMessage && t.Statements == 0
+	return t.Block == BlockNone || t.Implicit.EndsWithStatement
 }
 
 // Savepoint is an open savepoint.
@@ -344,7 +351,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 func (s *State) ResetTxn() {
 	t := &s.Txn
 	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.onStandby = nil, nil, 0, false, false
-	t.Block, t.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
+	t.Block, t.Implicit.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
 	t.Numbers, t.LastDefinition, t.StartedBound = TxnNumbers{}, 0, false

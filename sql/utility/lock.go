@@ -37,7 +37,7 @@ func (u *Runner) LockTables(st *ast.Lock) error {
 			return err
 		}
 	}
-	return nil
+	return u.State.CatchUpAfterLock(u.State.Ctx)
 }
 
 // relationLocker acquires the locks for one LOCK TABLE statement.

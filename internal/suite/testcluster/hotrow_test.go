@@ -215,3 +215,34 @@ func TestHotRowOutsideSnapshot(t *testing.T) {
 		})
 	}
 }
+
+// TestRepeatedStatementFollowsLock lets statements at SERIALIZABLE queue for a lock, and then read what the previous holder has written.
+// Their snapshots are older than that write. A repeated statement must not fail in the same way again.
+func TestRepeatedStatementFollowsLock(t *testing.T) {
+	const sessions, statements = 6, 5
+	for _, lock := range []string{"LOCK chain IN EXCLUSIVE MODE", "PERFORM pg_advisory_xact_lock(1)"} {
+		t.Run(lock, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c, first := startHotRow(t)
+				exec(t, first, `CREATE TABLE chain (id int PRIMARY KEY, no int); CREATE SEQUENCE attempts;
+					CREATE FUNCTION append() RETURNS void LANGUAGE plpgsql AS $$ DECLARE n int := nextval('attempts'); BEGIN
+						`+lock+`; INSERT INTO chain SELECT n, count(*) + 1 FROM chain; END $$`)
+				var wg sync.WaitGroup
+				for range sessions {
+					s := readCommitted(t, c, 1)
+					exec(t, s, "SET default_transaction_isolation = serializable")
+					wg.Go(func() {
+						for range statements {
+							_, err := s.Exec(t.Context(), "SELECT append()")
+							assert.NoError(t, err)
+						}
+					})
+				}
+				wg.Wait()
+				rows, err := first.Exec(t.Context(), "SELECT count(DISTINCT no), max(id) <= 2 * count(*) FROM chain")
+				require.NoError(t, err)
+				require.Equal(t, fmt.Sprint([][]string{{"30", "t"}}), fmt.Sprint(rows))
+			})
+		})
+	}
+}
