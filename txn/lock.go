@@ -103,11 +103,11 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 		t.meta.WriteTS = max(t.meta.WriteTS, ts)
 		return nil
 	}
-	conflict := kv.Conflict{Key: keys.Clone(key), Since: ts}
+	to := ts
 	if protected {
-		return t.moveUp(ctx, ts, kv.RetryWriteTooOld, conflict)
+		to = t.furthest(ts, kv.RetryWriteTooOld)
 	}
-	return t.moveTo(ctx, ts, kv.RetryWriteTooOld, conflict)
+	return t.moveWithPlans(ctx, to, ts, kv.RetryWriteTooOld, kv.Conflict{Key: keys.Clone(key), Since: ts})
 }
 
 // Unlock releases locks before the end of the transaction, which must not have written the keys. If a leaseholder does not

@@ -10,19 +10,50 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// moveUp moves the snapshot forward to ts, or to the present time if that is later. Like Txn.moveTo, it first verifies the earlier reads (a
-// refresh). Moving further than needed may save another refresh at the next conflict.
-//
-// At READ COMMITTED, it stops at the end of the uncertainty interval instead of the present time. The query may have called an SQL function
-// that has waited for a lock, and must not see what was committed during that wait.
+// moveUp moves the snapshot forward to the result of furthest. Like Txn.moveTo, it first verifies the earlier reads (a refresh).
 func (t *Txn) moveUp(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
+	return t.moveTo(ctx, t.furthest(ts, reason), reason, conflict)
+}
+
+// furthest returns the target for a snapshot that must move at least to ts. This is usually the present time, because moving further than
+// needed may save another refresh at the next conflict.
+//
+// After an uncertain read, and at READ COMMITTED, it is the end of the uncertainty interval instead. The query may have been running for
+// long, and must not see what was committed meanwhile.
+func (t *Txn) furthest(ts hlc.Timestamp, reason kv.RetryReason) hlc.Timestamp {
 	clock := t.db.cfg.Clock
 	clock.Update(ts)
 	now := clock.Now()
-	if t.meta.Isolation == kv.ReadCommitted {
+	if t.meta.Isolation == kv.ReadCommitted || reason == kv.RetryUncertain {
 		now = min(now, t.meta.UncertaintyLimit)
 	}
-	return t.moveTo(ctx, max(ts, now, t.meta.ReadTS), reason, conflict)
+	return max(ts, now, t.meta.ReadTS)
+}
+
+// Definitions stands for the catalog from which the transaction's running statements were planned. A refresh cannot verify it, because the
+// statements do not read it through the transaction.
+type Definitions interface {
+	// ChangedSince reports whether the running statements may be wrong for a snapshot after ts. The answer must cover all acknowledged
+	// changes, and the commits up to awaited, for which the transaction has just waited.
+	ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error)
+}
+
+// moveWithPlans is like moveTo, but for a transaction whose running statements continue to read at the new snapshot.
+//
+// For example, a statement waits for a row, and will then sum up a partitioned table. The holder of the row attaches a partition, moves
+// rows into it, and commits. The statement's plan lacks this partition, so it would miss these rows at a later snapshot. In the same way,
+// it could read rows that were written after a REVOKE. So the snapshot must not move across a change of the catalog.
+func (t *Txn) moveWithPlans(ctx context.Context, to, awaited hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
+	if d := t.opts.Definitions; d != nil && !t.KeepsSnapshot() {
+		changed, err := d.ChangedSince(ctx, t.meta.ReadTS, awaited)
+		if err != nil {
+			return err
+		}
+		if changed {
+			return &kv.RetryError{Reason: reason, RetryTS: to, Conflict: conflict}
+		}
+	}
+	return t.moveTo(ctx, to, reason, conflict)
 }
 
 // moveTo moves the snapshot forward to ts. If the transaction has read nothing, this is always possible. Otherwise, no span that it has
@@ -122,5 +153,5 @@ func (t *Txn) Advance(ctx context.Context) error {
 		t.setReadTS(now)
 		return nil
 	}
-	return t.moveUp(ctx, now, kv.RetryPushed, kv.Conflict{})
+	return t.moveWithPlans(ctx, max(now, t.meta.ReadTS), now, kv.RetryPushed, kv.Conflict{})
 }

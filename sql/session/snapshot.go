@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -80,10 +81,34 @@ func (s *State) CatchUpAfterLock(ctx context.Context) error {
 	}
 	s.Txn.CatchUps--
 	err := t.Advance(ctx)
-	if retry, ok := errors.AsType[*kv.RetryError](err); ok && retry.Reason == kv.RetrySerializable {
+	if retry, ok := errors.AsType[*kv.RetryError](err); ok && (retry.Reason == kv.RetrySerializable || retry.Reason == kv.RetryPushed) {
 		return nil // the transaction keeps its snapshot
 	}
 	return err
+}
+
+// definitionsOf implements txn.Definitions for the plans that a session is executing. Any change in the session's database counts, and
+// any change of a role. That is cautious, but PostgreSQL fails with 40001 in nearly all cases in which a snapshot moves.
+type definitionsOf struct{ s *State }
+
+func (d definitionsOf) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error) {
+	s := d.s
+	// An open cursor has a mark, and shares the snapshot. A remote executor cannot see the cursors of its gateway.
+	mayHaveCursors := s.Txn.KV.HasMarks() || s.Args.RemoteExecutor
+	if !mayHaveCursors && !slices.ContainsFunc(s.Active, (*plan.Physical).ReadsTables) {
+		return false, nil
+	}
+	// A commit releases its row locks before the nodes have its changes of the catalog, so read these now. Spare the updates of a hot row
+	// this round trip: a plan for one table has locked the newest versions of the rows that it uses.
+	readsOthers := func(p *plan.Physical) bool {
+		return len(p.Relations) > 1 || p.Subqueries > 0 || p.Traits.Any(expr.ReadsSnapshot)
+	}
+	if s.Node.Catalog.Snapshot().AsOf < awaited && slices.ContainsFunc(s.Active, readsOthers) {
+		if err := s.Node.Catalog.RefreshIfBehind(ctx); err != nil {
+			return false, err
+		}
+	}
+	return s.TablesValidFrom() > ts, nil
 }
 
 // TablesValidFrom is catalog.Snapshot.TablesValidFrom for the session's database and the present catalog.

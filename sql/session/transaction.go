@@ -203,6 +203,7 @@ func (s *State) openTxn() {
 		Reserve:           s.reserveWrites,
 		Temporary:         s.Temp.store,
 		Sequences:         sequencesOf{s},
+		Definitions:       definitionsOf{s},
 	})
 	s.MaybeReadStandby()
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {
