@@ -56,14 +56,14 @@ func (s *Session) remoteStatement(text string, ps *preparedStatement, c *query.P
 	return st
 }
 
-// hasCursors implements remote.Statement.HasCursors.
+// hasCursors reports whether a portal other than the running one is open, such as a cursor.
 func (ps *portals) hasCursors() bool {
 	for _, p := range ps.named {
 		if !p.executing {
 			return true
 		}
 	}
-	return false
+	return ps.unnamed.open && ps.unnamed.run != nil && !ps.unnamed.executing
 }
 
 // explainedStatement returns the statement of an EXPLAIN, or nil if it must run on this node.

@@ -45,6 +45,8 @@ type retryPolicy struct {
 	newSnapshot, undoes bool
 	// newTxn lets the transaction restart if this is its first statement. alone is execution.alone.
 	newTxn, alone bool
+	// nested means that a function or a trigger runs the statement.
+	nested bool
 }
 
 // catchUpsMax limits the calls of State.CatchUpAfterLock in one attempt. Each costs a round trip, and a statement can take a lock for each
@@ -57,13 +59,7 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 	restarted := false
 	for attempt := 0; ; attempt++ {
 		before := r.begin(policy.undoes)
-		if restarted {
-			r.state.Txn.CatchUps = catchUpsMax
-		}
-		err := run(restarted)
-		if restarted {
-			r.state.Txn.CatchUps = 0
-		}
+		err := r.attempt(run, restarted, policy.nested)
 		if err == nil || attempt == query.RetriesMax {
 			before.finished()
 			return err
@@ -85,6 +81,19 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 		}
 		restarted = true
 	}
+}
+
+// attempt calls run, and describes the attempt to the session meanwhile. A nested statement is a part of its caller's attempt.
+func (r *retrier) attempt(run func(restarted bool) error, restarted, nested bool) error {
+	if !nested {
+		a := &r.state.Txn.Attempt
+		*a = session.Attempt{Catalog: r.state.Node.Catalog.Snapshot(), HasCursors: r.block.portals.hasCursors()}
+		if restarted {
+			a.CatchUps = catchUpsMax
+		}
+		defer func() { *a = session.Attempt{} }()
+	}
+	return run(restarted)
 }
 
 // canRepeat reports whether the next statement can be repeated even after it has written.

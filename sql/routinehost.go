@@ -173,7 +173,7 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 		}
 		return run()
 	}
-	return h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical())}, func(bool) error {
+	return h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical()), nested: true}, func(bool) error {
 		h.state.Txn.KV.StepStatement()
 		return run()
 	})

@@ -180,7 +180,8 @@ func (t *Txn) UnlockKeysSince(ctx context.Context, ks [][]byte, seq uint32) erro
 	}
 	released := func(l kv.LockedKey) bool { return l.Seq > seq && listed(l.Key) }
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey { return slices.DeleteFunc(locks, released) })
-	// The callers discard the values of these reads. A remaining commit dependency would make confirm lock the key again.
+	// A remaining commit dependency would make confirm lock the key again. It is not needed: only updates of existing rows create one, and
+	// the caller does not use a row that it unlocks.
 	t.locks.dependencies = slices.DeleteFunc(t.locks.dependencies, released)
 	b := t.extraBatch(len(ks))
 	for i, key := range ks {

@@ -10,7 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
-// moveUp moves the snapshot forward to the result of furthest. Like Txn.moveTo, it first verifies the earlier reads (a refresh).
+// moveUp moves the snapshot forward to ts or later (see furthest). Like Txn.moveTo, it first verifies the earlier reads (a refresh).
 func (t *Txn) moveUp(ctx context.Context, ts hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
 	return t.moveTo(ctx, t.furthest(ts, reason), reason, conflict)
 }
@@ -30,9 +30,9 @@ func (t *Txn) furthest(ts hlc.Timestamp, reason kv.RetryReason) hlc.Timestamp {
 	return max(ts, now, t.meta.ReadTS)
 }
 
-// Definitions stands for the catalog from which the transaction's running statements were planned. A refresh cannot verify it, because the
+// PlanCatalog stands for the catalog from which the transaction's running statements were planned. A refresh cannot verify it, because the
 // statements do not read it through the transaction.
-type Definitions interface {
+type PlanCatalog interface {
 	// ChangedSince reports whether the running statements may be wrong for a snapshot after ts. The answer must cover all acknowledged
 	// changes, and the commits up to awaited, for which the transaction has just waited.
 	ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error)
@@ -44,7 +44,7 @@ type Definitions interface {
 // rows into it, and commits. The statement's plan lacks this partition, so it would miss these rows at a later snapshot. In the same way,
 // it could read rows that were written after a REVOKE. So the snapshot must not move across a change of the catalog.
 func (t *Txn) moveWithPlans(ctx context.Context, to, awaited hlc.Timestamp, reason kv.RetryReason, conflict kv.Conflict) error {
-	if d := t.opts.Definitions; d != nil && !t.KeepsSnapshot() {
+	if d := t.opts.PlanCatalog; d != nil && !t.KeepsSnapshot() {
 		changed, err := d.ChangedSince(ctx, t.meta.ReadTS, awaited)
 		if err != nil {
 			return err
@@ -142,7 +142,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 
 // Advance moves the snapshot to the present time if all earlier reads are still valid at that time. Callers use it to see data that was
 // committed after the snapshot, such as the rows that a COPY has written outside of the transaction. It fails if the transaction reads at a
-// fixed timestamp (Options.AsOf).
+// fixed timestamp (Options.AsOf), or if the catalog has changed under a running plan (moveWithPlans).
 func (t *Txn) Advance(ctx context.Context) error {
 	now := t.db.cfg.Clock.Now()
 	if !t.opts.AsOf.IsZero() {

@@ -54,8 +54,8 @@ type Options struct {
 	// that sequence's counter. Otherwise a backup could contain the row together with the old counter, which would return the same number
 	// again. The field is nil if there is no client.
 	Sequences Sequences
-	// Definitions can forbid a move of the snapshot above READ COMMITTED. It is nil if the transaction runs no plans of SQL.
-	Definitions Definitions
+	// PlanCatalog can forbid a move of the snapshot above READ COMMITTED. It is nil if the transaction runs no plans of SQL.
+	PlanCatalog PlanCatalog
 
 	delegate delegateOptions
 	// AsOfMoves is true if the caller may give each query its own historical read timestamp, with Txn.SetAsOf. At READ COMMITTED, a

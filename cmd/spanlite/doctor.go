@@ -114,7 +114,7 @@ type remedyTarget struct{ host, certsDir, sqlAddr string }
 // complete adds the arguments with which a command reaches the cluster.
 func (t remedyTarget) complete(remedy string) string {
 	words := strings.SplitN(remedy, " ", 3)
-	if len(words) < 2 || words[0] != "spanlite" || strings.Contains(remedy, " --host=") { // the last names another cluster
+	if len(words) < 2 || words[0] != "spanlite" || strings.Contains(remedy, " --host=") { // such a remedy is for another cluster
 		return remedy
 	}
 	switch words[1] {

@@ -148,7 +148,7 @@ func (p *peer) notePeriod(d delay, slow bool) {
 //
 //   - The peer has not answered in time for some periods. Otherwise a slow store would count as healthy again when its link gets so bad
 //     that no answers arrive.
-//   - The peer lacks only one slow period to be suspected. Lost packets delay other answers for each observer, so the verdict would
+//   - The peer lacks only one slow period to be suspected. Each observer loses different packets, so the verdict would
 //     otherwise wait for the observer that happens to see the fewest delays.
 func (p *peer) doubted() bool {
 	return p.unanswered >= suspectPeriods || bits.OnesCount8(p.history) >= suspectPeriods-1

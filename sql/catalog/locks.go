@@ -50,6 +50,18 @@ type tableUse struct {
 	mode UseMode
 }
 
+// MissRowsOf reports whether the transaction has read a version of a table that lacks some of the table's rows in s, for example those of
+// a new partition.
+func (l *Locks) MissRowsOf(s *Snapshot) bool {
+	return slices.ContainsFunc(l.used, func(u tableUse) bool {
+		if u.mode == UseDefinition || !u.t.Superseded() {
+			return false
+		}
+		now, ok := s.ByID(u.t.ID).(*Table)
+		return ok && !hasSameKeys(u.t, now)
+	})
+}
+
 // use returns the mode in which the transaction uses a table version.
 func (l *Locks) use(t *Table) (mode UseMode, ok bool) {
 	for i := range l.used {

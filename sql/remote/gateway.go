@@ -63,7 +63,7 @@ type Statement struct {
 	// Ends is true if the statement is the whole transaction, and its commit needs nothing else from the client's session. Another node may
 	// then commit the transaction.
 	Ends bool
-	// HasCursors says that functions could use open cursors of the session.
+	// HasCursors says that the session has open cursors. Functions could use them, and at SERIALIZABLE they share the snapshot.
 	HasCursors bool
 	// Explained is true if the statement runs inside an EXPLAIN. If the field Analysis is not nil, it receives the run-time measurements
 	// for EXPLAIN ANALYZE.
@@ -243,7 +243,7 @@ func (g *Gateway) maySend(st *Statement) bool {
 		}
 	}
 	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && (footprintOf(st.Chosen).do || g.Planner.IsReproducible(st.Generic)) &&
-		s.Eval.Seed.Random == nil && !(st.HasCursors && p.MayCallUserCode()) && len(s.Active) == 0
+		s.Eval.Seed.Random == nil && !(st.HasCursors && (p.MayCallUserCode() || s.Txn.KV.Isolation() == kv.Serializable)) && len(s.Active) == 0
 }
 
 // Describe returns explain.Options.RunsOn for a statement.

@@ -58,7 +58,7 @@ var ways = map[string]map[reflect.Type]string{
 	"Only the gateway uses it, before or after the statement.": {
 		state: "Closed MayPrecede OldestRead lastWrite timeoutAt siblings wakeFunc ended",
 		args:  "Settings Replication BuiltinSettings BeforeCommit",
-		txn:   "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading CatchUps mayRead generation",
+		txn:   "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading Attempt mayRead generation",
 		parts: "remote block retrier",
 	},
 	"The remote executor has its own, which holds nothing that a later statement can see.": {

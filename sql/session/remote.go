@@ -26,7 +26,7 @@ func (s *State) RequireGateway() error {
 // the lock may be the gateway, or may wait for it.
 func (s *State) ContinueTxn(d *txn.Delegation) *txn.Txn {
 	t, refuse := &s.Txn, s.RequireGateway
-	t.KV = d.Begin(s.Node.DB, txn.Options{Reserve: s.reserveWrites, LocalReplica: s.FastPaths(), Definitions: definitionsOf{s}}, refuse)
+	t.KV = d.Begin(s.Node.DB, txn.Options{Reserve: s.reserveWrites, LocalReplica: s.FastPaths(), PlanCatalog: planCatalog{s}}, refuse)
 	t.Block, t.Isolation, t.Statements, t.Queried, t.mayRead = BlockOpen, t.KV.Isolation(), 1, true, true
 	s.attachCatalog()
 	t.Catalog.Locks.InsteadOfWait = refuse

@@ -76,10 +76,10 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 // attempt reads what it would read in PostgreSQL.
 func (s *State) CatchUpAfterLock(ctx context.Context) error {
 	t := s.Txn.KV
-	if s.Txn.CatchUps == 0 || t == nil || t.Isolation() != kv.Serializable || s.ReadOnly() || s.ReadsPast() {
+	if s.Txn.Attempt.CatchUps == 0 || t == nil || t.Isolation() != kv.Serializable || s.ReadOnly() || s.ReadsPast() {
 		return nil
 	}
-	s.Txn.CatchUps--
+	s.Txn.Attempt.CatchUps--
 	err := t.Advance(ctx)
 	if retry, ok := errors.AsType[*kv.RetryError](err); ok && (retry.Reason == kv.RetrySerializable || retry.Reason == kv.RetryPushed) {
 		return nil // the transaction keeps its snapshot
@@ -87,28 +87,34 @@ func (s *State) CatchUpAfterLock(ctx context.Context) error {
 	return err
 }
 
-// definitionsOf implements txn.Definitions for the plans that a session is executing. Any change in the session's database counts, and
-// any change of a role. That is cautious, but PostgreSQL fails with 40001 in nearly all cases in which a snapshot moves.
-type definitionsOf struct{ s *State }
+// planCatalog implements txn.PlanCatalog for a session.
+type planCatalog struct{ s *State }
 
-func (d definitionsOf) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error) {
-	s := d.s
-	// An open cursor has a mark, and shares the snapshot. A remote executor cannot see the cursors of its gateway.
-	mayHaveCursors := s.Txn.KV.HasMarks() || s.Args.RemoteExecutor
-	if !mayHaveCursors && !slices.ContainsFunc(s.Active, (*plan.Physical).ReadsTables) {
-		return false, nil
-	}
-	// A commit releases its row locks before the nodes have its changes of the catalog, so read these now. Spare the updates of a hot row
-	// this round trip: a plan for one table has locked the newest versions of the rows that it uses.
+// ChangedSince reports true in two cases. A table that the transaction has read has got other partitions or children. Or a running
+// statement or an open cursor is older than a change in the session's database, or of a role. The second rule is cautious: an unrelated
+// change can cause a 40001 that PostgreSQL does not return.
+func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error) {
+	s, attempt := c.s, c.s.Txn.Attempt
+	// The holder of a row lock may have changed the catalog, and this node may not know yet. So refresh the catalog. Skip this round trip
+	// for a plan with one table, because it uses only rows that it has locked. This keeps the updates of a hot row fast.
 	readsOthers := func(p *plan.Physical) bool {
 		return len(p.Relations) > 1 || p.Subqueries > 0 || p.Traits.Any(expr.ReadsSnapshot)
 	}
-	if s.Node.Catalog.Snapshot().AsOf < awaited && slices.ContainsFunc(s.Active, readsOthers) {
-		if err := s.Node.Catalog.RefreshIfBehind(ctx); err != nil {
+	if attempt.HasCursors || slices.ContainsFunc(s.Active, readsOthers) {
+		if err := s.Node.Catalog.RefreshTo(ctx, awaited); err != nil {
 			return false, err
 		}
 	}
-	return s.TablesValidFrom() > ts, nil
+	switch now := s.Node.Catalog.Snapshot(); {
+	case s.Txn.Catalog.Locks.MissRowsOf(now):
+		return true, nil
+	case !attempt.HasCursors && !slices.ContainsFunc(s.Active, (*plan.Physical).ReadsTables):
+		return false, nil
+	case attempt.HasCursors || attempt.Catalog == nil: // the plans may be as old as the snapshot
+		return now.TablesValidFrom(s.Database) > ts, nil
+	default:
+		return now.TablesValidFrom(s.Database) != attempt.Catalog.TablesValidFrom(s.Database), nil
+	}
 }
 
 // TablesValidFrom is catalog.Snapshot.TablesValidFrom for the session's database and the present catalog.

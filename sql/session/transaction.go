@@ -80,8 +80,7 @@ type Txn struct {
 	LastDefinition uint32
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
 	Reading bool
-	// CatchUps is how often State.CatchUpAfterLock may still move the snapshot. It is zero unless the server repeats the statement.
-	CatchUps int
+	Attempt Attempt
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
@@ -97,6 +96,15 @@ type ImplicitBlock struct {
 	OneMessage bool
 	// EndsWithStatement means that the transaction ends with the running statement.
 	EndsWithStatement bool
+}
+
+// Attempt describes the running attempt at a statement of the client. It is zero between attempts, and while a suspended portal continues.
+type Attempt struct {
+	// Catalog is the node's catalog at the start of the attempt. HasCursors means that a cursor or a suspended portal was open then.
+	Catalog    *catalog.Snapshot
+	HasCursors bool
+	// CatchUps is how often State.CatchUpAfterLock may still move the snapshot. It is zero unless the server repeats the statement.
+	CatchUps int
 }
 
 // TxnNumbers is what a transaction has told its client about the numbers of transactions.
@@ -203,7 +211,7 @@ func (s *State) openTxn() {
 		Reserve:           s.reserveWrites,
 		Temporary:         s.Temp.store,
 		Sequences:         sequencesOf{s},
-		Definitions:       definitionsOf{s},
+		PlanCatalog:       planCatalog{s},
 	})
 	s.MaybeReadStandby()
 	if s.Txn.Isolation == kv.RepeatableRead && s.Txn.Block != BlockNone {

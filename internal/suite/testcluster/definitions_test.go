@@ -51,16 +51,50 @@ func TestSnapshotStaysWithItsDefinitions(t *testing.T) {
 	}
 }
 
-// TestSerializableBlockMissesNoPartition attaches a partition between two reads of a block, which then meets a newer row.
+// TestSerializableBlockMissesNoPartition attaches a partition to a table that a block has read. No later statement may move the snapshot.
 func TestSerializableBlockMissesNoPartition(t *testing.T) {
+	for _, text := range []string{"UPDATE hot SET n = n + 1 WHERE id = 1", "TRUNCATE near; SELECT n FROM hot"} {
+		Simulate(t, func(t *testing.T) {
+			c, other := startHotRow(t)
+			exec(t, other, "CREATE TABLE p (id int) PARTITION BY RANGE (id)")
+			s := connect(t, c, 1)
+			exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM p")
+			exec(t, other, "CREATE TABLE p2 AS SELECT 11 AS id; ALTER TABLE p ATTACH PARTITION p2 FOR VALUES FROM (10) TO (20); UPDATE hot SET n = 1")
+			_, err := s.Exec(t.Context(), text)
+			require.ErrorContains(t, err, "could not serialize", text)
+		})
+	}
+}
+
+// TestEarlierChangeLetsSnapshotMove changes the catalog between two statements of a block. The second is planned afterwards, so it may move
+// the snapshot.
+func TestEarlierChangeLetsSnapshotMove(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c, other := startHotRow(t)
-		exec(t, other, "CREATE TABLE p (id int) PARTITION BY RANGE (id)")
 		s := connect(t, c, 1)
-		exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM p")
-		exec(t, other, "CREATE TABLE p2 AS SELECT 11 AS id; ALTER TABLE p ATTACH PARTITION p2 FOR VALUES FROM (10) TO (20); UPDATE hot SET n = 1")
-		_, err := s.Exec(t.Context(), "UPDATE hot SET n = n + 1 WHERE id = 1")
-		require.ErrorContains(t, err, "could not serialize")
+		exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM far")
+		exec(t, other, "ALTER TABLE near ADD note text; UPDATE hot SET n = 1")
+		exec(t, s, "UPDATE hot SET n = n + 1 WHERE id = 1 RETURNING (SELECT count(*) FROM near); COMMIT")
+	})
+}
+
+// TestCursorMissesNoPartition lets a block with a cursor wait for a transaction that attaches a partition and moves a row into it.
+func TestCursorMissesNoPartition(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, holder := startHotRow(t)
+		exec(t, holder, `CREATE TABLE p (id int) PARTITION BY RANGE (id); CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (0) TO (10);
+			INSERT INTO p VALUES (1)`)
+		s := connect(t, c, 2)
+		exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; DECLARE c CURSOR FOR SELECT count(*) FROM p")
+		exec(t, holder, "BEGIN; UPDATE hot SET n = 1")
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			rows, err := s.Exec(t.Context(), "UPDATE hot SET n = n + 1 WHERE id = 1; FETCH c")
+			assert.Regexp(t, `^\[\[1\]\]|could not serialize`, fmt.Sprint(rows, err))
+		})
+		time.Sleep(time.Second)
+		exec(t, holder, "CREATE TABLE p2 (LIKE p); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES FROM (10) TO (20); UPDATE p SET id = 12; COMMIT")
+		wg.Wait()
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 )
 
@@ -69,4 +70,22 @@ func (s *Source) RefreshIfBehind(ctx context.Context) error {
 	defer c.mu.Unlock()
 	c.refreshed = max(c.refreshed, unpublished)
 	return nil
+}
+
+// RefreshTo is like RefreshIfBehind, but needs only the changes up to ts. So one read serves all callers that wait at the same time.
+func (s *Source) RefreshTo(ctx context.Context, ts hlc.Timestamp) error {
+	if s.snapshot.Load().AsOf >= ts {
+		return nil
+	}
+	if s.Sole(ctx) {
+		return s.RefreshIfBehind(ctx)
+	}
+	if err := s.take(ctx); err != nil {
+		return err
+	}
+	defer s.release()
+	if s.snapshot.Load().AsOf >= ts {
+		return nil
+	}
+	return s.refreshLocked(ctx, nil)
 }
