@@ -31,7 +31,7 @@ TEST = GOGC=400 $(GO) run gotest.tools/gotestsum --format pkgname --format-hide-
 # activates one, so sim, mutations and soak share one build.
 SEEDED = -overlay bin/overlay/overlay.json -tags $(TAGS),seeded,mutation
 
-.PHONY: build help run version release test test-long test-suites test-processes test-others test-race test-shortened lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sickness sim mutations bench evidence clients console generate clean
+.PHONY: build help run version release test test-long test-suites test-processes test-others test-race test-shortened lint difftest pgregress isolation frameworks upgradetest fixture fuzz overlay soak endurance sickness slow-faults relapses sim mutations bench evidence clients console generate clean
 
 # The compiler is a tenth faster without garbage collection. Only the largest packages reach the limit of memory.
 build:            ## the binary, in ./bin
@@ -117,11 +117,17 @@ soak: overlay     ## all generators and checkers with fresh seeds for MINUTES; C
 endurance:        ## a primary and its standby as real processes for MINUTES, under kills, schema changes and backups; fails on growth or loss
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestEndurance$$' ./internal/suite/crashtest -soak.size=$(MINUTES)
 
-sickness:         ## slow nodes, fail-overs and overload with real processes in network namespaces; needs root and an idle machine for 40 minutes
-	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestSickProcesses$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=56
-	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestRelapsingProcess$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=1
+sickness:         ## slow nodes, fail-overs and overload with real processes in network namespaces; needs root and an idle machine for 25 minutes
+	@$(MAKE) --no-print-directory -j 2 --output-sync slow-faults relapses
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestFailoverGap$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=1
 	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestOverloadIsNoSickness$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=2
+
+# The test of relapses mostly waits, so it runs beside the other.
+slow-faults:
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestSickProcesses$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=56
+
+relapses:
+	$(GO) test -vet=off -count=1 -timeout 0 -v -run '^TestRelapsingProcess$$' ./internal/suite/crashtest -soak.seed=1 -soak.rounds=1
 
 sim: overlay      ## one simulated cluster, exactly as SEED has determined it; FLAGS=-log=file writes the logs of its nodes
 	$(GO) test $(SEEDED) -vet=off -count=1 -timeout 0 -v -run '^$(SIM_TEST)$$' ./internal/suite/sim -soak.seed=$(or $(SEED),1) $(FLAGS)
