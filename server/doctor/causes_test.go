@@ -114,6 +114,12 @@ func TestCauses(t *testing.T) {
 			[]NodeID{2}, "warning node-recovering 2: " + slowText + "n2 was sick, and has answered in time for 5 seconds."},
 		{"slow link", 3, func(f *Facts) { f.SlowLinks, f.n(3).Behind, f.n(3).Clock.Bound = []Link{{3, 1}}, 2, 400*ms },
 			[]NodeID{1, 3}, "warning link-slow 1: The network between n1 and n3 is slow, although both serve the other nodes in time."},
+		{"slow link of a sick node", 3, func(f *Facts) { f.SlowLinks, f.n(2).Health = []Link{{2, 3}}, sick },
+			[]NodeID{2}, "warning node-sick 2: n2 has been sick for 12 seconds: it answers 600 ms late, probably because its network is slow."},
+		{"slow link just after a verdict", 3, func(f *Facts) {
+			f.SlowLinks, f.n(2).Health = []Link{{2, 3}}, Health{Recovering: true, For: 2 * time.Second}
+		},
+			nil, "notice node-recovering 2: n2 was sick, and has answered in time for 2 seconds."},
 		{"slow timekeeper", 5, func(f *Facts) {
 			for id := 1; id <= 5; id++ {
 				f.n(id).Clock = &Clock{Synchronized: true, Bound: 400 * ms}

@@ -79,9 +79,12 @@ func checkRecoveringNodes(e *exam) {
 	}
 }
 
+// checkSlowLinks reports slow links between healthy nodes. All links of a sick node are slow, and its peers withdraw their suspicions one by
+// one. So the last of them must not appear as a fault of a link.
 func checkSlowLinks(e *exam) {
+	wasSick := func(h Health) bool { return h.Sick || h.Recovering && h.For < failoverMemory }
 	for _, l := range e.SlowLinks {
-		ends := e.everyNode(func(n Node) bool { return (n.ID == l.A || n.ID == l.B) && !n.Down })
+		ends := e.everyNode(func(n Node) bool { return (n.ID == l.A || n.ID == l.B) && !n.Down && !wasSick(n.Health) })
 		if len(ends) < 2 {
 			continue
 		}
