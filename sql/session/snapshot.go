@@ -95,12 +95,10 @@ type planCatalog struct{ s *State }
 // change can cause a 40001 that PostgreSQL does not return.
 func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error) {
 	s, attempt := c.s, c.s.Txn.Attempt
-	// The holder of a row lock may have changed the catalog, and this node may not know yet. So refresh the catalog. Skip this round trip
-	// for a plan with one table, because it uses only rows that it has locked. This keeps the updates of a hot row fast.
-	readsOthers := func(p *plan.Physical) bool {
-		return len(p.Relations) > 1 || p.Subqueries > 0 || p.Traits.Any(expr.ReadsSnapshot)
-	}
-	if attempt.HasCursors || slices.ContainsFunc(s.Active, readsOthers) {
+	stillReads := attempt.HasCursors || slices.ContainsFunc(s.Active, (*plan.Physical).ReadsTables)
+	// The holder of a row lock may have changed the catalog, and this node may not know yet. Even a plan with one table needs the refresh,
+	// because the holder may have moved the row into a new child of that table.
+	if stillReads {
 		if err := s.Node.Catalog.RefreshTo(ctx, awaited); err != nil {
 			return false, err
 		}
@@ -108,7 +106,7 @@ func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp
 	switch now := s.Node.Catalog.Snapshot(); {
 	case s.Txn.Catalog.Locks.MissRowsOf(now):
 		return true, nil
-	case !attempt.HasCursors && !slices.ContainsFunc(s.Active, (*plan.Physical).ReadsTables):
+	case !stillReads:
 		return false, nil
 	case attempt.HasCursors || attempt.Catalog == nil: // the plans may be as old as the snapshot
 		return now.TablesValidFrom(s.Database) > ts, nil

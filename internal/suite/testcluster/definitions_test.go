@@ -112,3 +112,25 @@ func TestCursorMissesRowsAfterRevoke(t *testing.T) {
 		require.Regexp(t, `^\[\[1\]\]|could not serialize`, fmt.Sprint(rows, err))
 	})
 }
+
+// TestUpdateFindsRowInNewChild lets an UPDATE of one table wait for a transaction that moves the row into a new child of this table.
+func TestUpdateFindsRowInNewChild(t *testing.T) {
+	for _, level := range []string{"repeatable read", "serializable"} {
+		for _, node := range []int{1, 2} {
+			Simulate(t, func(t *testing.T) {
+				c, holder := startHotRow(t)
+				s := connect(t, c, node)
+				exec(t, s, "SET default_transaction_isolation = '"+level+"'")
+				exec(t, holder, "BEGIN; UPDATE hot SET n = 100")
+				var wg sync.WaitGroup
+				wg.Go(func() {
+					rows, err := s.Exec(t.Context(), "UPDATE hot SET n = n + 1 WHERE id = 1 RETURNING n")
+					assert.Equal(t, "[[101]] <nil>", fmt.Sprint(rows, err), "%s on n%d", level, node)
+				})
+				time.Sleep(time.Second)
+				exec(t, holder, "CREATE TABLE child () INHERITS (hot); INSERT INTO child TABLE hot; DELETE FROM ONLY hot; COMMIT")
+				wg.Wait()
+			})
+		}
+	}
+}
