@@ -12,21 +12,32 @@ import (
 	"github.com/spanlite/spanlite/internal/suite/sqlclient"
 )
 
-// TestJournalSparesReserve checks that the journal of changes cannot fill the reserve of a disk, and does not prevent deletions.
-func TestJournalSparesReserve(t *testing.T) {
-	t.Parallel()
+// startWithFakeDisk starts a node, and connects to it. fillDisk leaves only the reserve of its disk free, and waits until the node refuses
+// new rows.
+func startWithFakeDisk(t *testing.T) (c sqlclient.Client, fillDisk func()) {
 	ctx := t.Context()
 	var available atomic.Int64
 	available.Store(1 << 30)
 	cfg := inMemory()
 	cfg.hooks.disk = func() (int64, int64) { return 2 << 30, available.Load() }
-	c := sqlclient.Connect(t, ctx, startNode(t, cfg))
+	c = sqlclient.Connect(t, ctx, startNode(t, cfg))
+	c.Must(ctx, "CREATE TABLE probe ()")
+	return c, func() {
+		available.Store(100 << 20)
+		require.Eventually(t, func() bool { return sqlclient.Code(c.Exec(ctx, "INSERT INTO probe DEFAULT VALUES")) == "53100" }, time.Minute, 10*time.Millisecond)
+	}
+}
+
+// TestJournalSparesReserve checks that the journal of changes cannot fill the reserve of a disk, and does not prevent deletions.
+func TestJournalSparesReserve(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	c, fillDisk := startWithFakeDisk(t)
 	c.Must(ctx, "CREATE TABLE t (k int PRIMARY KEY, v text); ALTER TABLE t REPLICA IDENTITY FULL; CREATE ROLE anybody")
-	c.Must(ctx, "INSERT INTO t SELECT g, repeat('x', 50000) FROM generate_series(1, 5) g; CREATE TABLE probe ()")
+	c.Must(ctx, "INSERT INTO t SELECT g, repeat('x', 50000) FROM generate_series(1, 5) g")
 	c.Must(ctx, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
 
-	available.Store(100 << 20)
-	require.Eventually(t, func() bool { return sqlclient.Code(c.Exec(ctx, "INSERT INTO probe DEFAULT VALUES")) == "53100" }, time.Minute, 10*time.Millisecond)
+	fillDisk()
 	for _, text := range []string{
 		"SET LOCAL ROLE anybody; SELECT pg_logical_emit_message(true, 'p', 'refused')",
 		"SET LOCAL ROLE anybody; SELECT pg_logical_emit_message(false, 'p', 'refused')",
@@ -48,16 +59,11 @@ func TestJournalSparesReserve(t *testing.T) {
 func TestCopiesFailOnFullDisk(t *testing.T) {
 	t.Parallel()
 	ctx, dir := t.Context(), t.TempDir()
-	var available atomic.Int64
-	available.Store(1 << 30)
-	cfg := inMemory()
-	cfg.hooks.disk = func() (int64, int64) { return 2 << 30, available.Load() }
-	c := sqlclient.Connect(t, ctx, startNode(t, cfg))
-	c.Must(ctx, "CREATE TABLE t AS SELECT g AS k, repeat('x', 100) AS v FROM generate_series(1, 20000) g; CREATE TABLE probe ()")
+	c, fillDisk := startWithFakeDisk(t)
+	c.Must(ctx, "CREATE TABLE t AS SELECT g AS k, repeat('x', 100) AS v FROM generate_series(1, 20000) g")
 	c.Must(ctx, fmt.Sprintf("BACKUP INTO '%s'", dir))
 
-	available.Store(100 << 20)
-	require.Eventually(t, func() bool { return sqlclient.Code(c.Exec(ctx, "INSERT INTO probe DEFAULT VALUES")) == "53100" }, time.Minute, 10*time.Millisecond)
+	fillDisk()
 	c.Must(ctx, "SET statement_timeout = '20s'")
 	for _, text := range []string{
 		fmt.Sprintf("RESTORE TABLE t AS u FROM '%s'", dir),

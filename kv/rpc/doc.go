@@ -33,7 +33,7 @@
 // TCP alone detects a dead node far too late. So if requests are waiting on a stream and nothing arrives, the stream is probed with a
 // ping record, and is closed after Config.SilentAfter. The heartbeats between stores may show earlier that the node is silent
 // (Config.Silent). Then the connection is closed at once, and no new one is opened until heartbeats from the node arrive again.
-// Meanwhile, requests for the node go through a third node that can still reach it, if there is one (relay.go).
+// Meanwhile, the Dialer asks other nodes to forward the requests for the silent node (relay.go).
 //
 // An abnormally slow node may answer pings, but not requests. So the Dialer also closes the connection if requests still wait for such
 // a node after its leases should have moved (Config.SickFor).
