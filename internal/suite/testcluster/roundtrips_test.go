@@ -134,8 +134,10 @@ func tripsWithRemoteExecutors(text string, trips int) int {
 func countRoundTrips(t *testing.T, agents bool) {
 	const roundTrip = 6 * time.Millisecond // too far for read leases
 	Simulate(t, func(t *testing.T) {
-		// New statistics would make statements plan again at random moments, which costs as much as a new query text.
-		c := cluster.Start(t, cluster.Options{Config: func(_ int, cfg *server.Config) { cfg.PauseJobs = true }})
+		c := cluster.Start(t, cluster.Options{Config: func(node int, cfg *server.Config) {
+			cfg.Locality = fmt.Sprint("node=", node)
+			cfg.PauseJobs = true // new statistics would make statements plan again at random moments, which costs as much as a new query text
+		}})
 		s := connect(t, c, 1)
 		exec(t, s, roundTripSchema)
 		exec(t, s, "ANALYZE")
@@ -153,6 +155,7 @@ func countRoundTrips(t *testing.T, agents bool) {
 			exec(t, s, text)
 			return time.Since(start)
 		}
+		exec(t, s, "ALTER SYSTEM SET spanlite.lease_preferences = 'node=2'") // otherwise the leases follow their only client to node 1
 		for _, r := range ranges {
 			moveLease(t, c, uint64(r.Range), 2)
 		}
@@ -182,6 +185,11 @@ func countRoundTrips(t *testing.T, agents bool) {
 			if agents && trips > k.goal {
 				t.Logf("%s: %d round trips, the goal is %d", k.name, trips, k.goal)
 			}
+		}
+		ranges, err = Ranges(t.Context(), c, 1)
+		require.NoError(t, err)
+		for _, r := range ranges {
+			require.EqualValues(t, 2, r.Leaseholder, "the counts need the lease of %s on node 2", r.Range)
 		}
 	})
 }
