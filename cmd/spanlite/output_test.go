@@ -36,11 +36,11 @@ func TestMigrateUsage(t *testing.T) {
 }
 
 func TestBlockedReclaimFails(t *testing.T) {
-	hourAgo := time.Now().Add(-time.Hour)
-	require.Error(t, printReclaimed(admin.Reclaimed{HeldBy: "a paused schedule", UpTo: hourAgo}, 0))
-	require.NoError(t, printReclaimed(admin.Reclaimed{HeldBy: "a paused schedule", UpTo: hourAgo, Ranges: 1}, 0))
-	require.NoError(t, printReclaimed(admin.Reclaimed{HeldBy: "the standby cluster", UpTo: time.Now()}, 0))
-	require.NoError(t, printReclaimed(admin.Reclaimed{UpTo: hourAgo}, time.Hour))
+	require.Error(t, printReclaimed(admin.Reclaimed{HeldBy: "a paused schedule", HeldBack: time.Hour}))
+	require.NoError(t, printReclaimed(admin.Reclaimed{HeldBy: "a paused schedule", HeldBack: time.Hour, Ranges: 1}))
+	require.NoError(t, printReclaimed(admin.Reclaimed{HeldBy: "the standby cluster", HeldBack: time.Second, UpTo: time.Now().Add(-time.Hour)}),
+		"the client's clock is ahead of the cluster's")
+	require.NoError(t, printReclaimed(admin.Reclaimed{}))
 }
 
 func TestRemedyNamesOneHost(t *testing.T) {

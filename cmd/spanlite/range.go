@@ -166,7 +166,7 @@ command fails.`,
 				if err != nil {
 					return err
 				}
-				return printReclaimed(r, keep)
+				return printReclaimed(r)
 			})
 		},
 	}
@@ -179,7 +179,7 @@ command fails.`,
 const heldBackMin = 10 * time.Second
 
 // printReclaimed reports the result of 'range reclaim'. It returns an error if a reader has prevented the command from freeing anything.
-func printReclaimed(r admin.Reclaimed, keep time.Duration) error {
+func printReclaimed(r admin.Reclaimed) error {
 	upTo := r.UpTo.UTC().Format(time.DateTime + " UTC")
 	if r.HeldBy != "" {
 		warn(fmt.Sprintf("the versions since %s are kept for %s", upTo, r.HeldBy))
@@ -190,7 +190,7 @@ func printReclaimed(r admin.Reclaimed, keep time.Duration) error {
 	switch {
 	case r.Ranges > 0:
 		fmt.Printf("removed %d MB of old versions from before %s (ranges: %d); the nodes free the space in the background\n", r.Bytes>>20, upTo, r.Ranges)
-	case r.InUse || r.HeldBy != "" && time.Since(r.UpTo) > keep+heldBackMin:
+	case r.InUse || r.HeldBack > heldBackMin:
 		return errors.New("no space was freed")
 	default:
 		fmt.Printf("no range has 1 MB of old versions from before %s\n", upTo)

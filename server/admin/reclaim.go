@@ -32,6 +32,8 @@ type Reclaimed struct {
 	// remove. The command has then removed versions only up to the earlier time Reclaimed.UpTo. HeldBy is empty if nothing has held the
 	// command back.
 	HeldBy string `json:"held_by,omitempty"`
+	// HeldBack is how much more history than requested this reader keeps.
+	HeldBack time.Duration `json:"held_back,omitempty"`
 	// InUse is true if the rows of some dropped tables or indexes have not been deleted yet, because a transaction or a node may still use
 	// them.
 	InUse bool `json:"in_use,omitempty"`
@@ -62,6 +64,7 @@ func (a *Service) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 	// passed upTo, so that no new transaction reads below it.
 	width := c.Clock.Width()
 	upTo := c.Clock.Now().Add(width - keep)
+	requested := upTo.Time()
 	if err := kv.Sleep(ctx, width+hlc.MaxWidth+reclaimPause); err != nil {
 		return r, err
 	}
@@ -78,7 +81,7 @@ func (a *Service) handleReclaim(ctx context.Context, keep time.Duration) (r Recl
 	if protected.Required != 0 && protected.Required <= upTo {
 		upTo, r.HeldBy = protected.Required.Prev(), a.describeHolder(ctx, protected.Holder, r.HeldBy)
 	}
-	r.UpTo = upTo.Time()
+	r.UpTo, r.HeldBack = upTo.Time(), requested.Sub(upTo.Time())
 	ranges, err := c.Descriptors(ctx)
 	if err != nil {
 		return r, err

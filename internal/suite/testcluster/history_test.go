@@ -149,10 +149,12 @@ func TestReclaimWithSchedule(t *testing.T) {
 				held := reclaim()
 				require.Zero(t, held.Bytes)
 				require.Contains(t, held.HeldBy, `schedule "main" (job `+job+", paused)")
+				require.Greater(t, held.HeldBack, time.Second)
 
 				exec(t, s, "RESUME JOB "+job)
 				freed := reclaim()
 				require.Empty(t, freed.HeldBy)
+				require.Zero(t, freed.HeldBack)
 				require.EqualValues(t, 2, freed.Bytes>>20)
 				exec(t, s, "RESTORE TABLE large FROM '"+dir+"' AS OF SYSTEM TIME '"+before+"'")
 				require.Equal(t, "2", value("SELECT count(*) FROM large"))
