@@ -203,8 +203,12 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 		return NewOr(s, parts...)
 	case "<", "<=", ">", ">=", "~<~", "~<=~", "~>~", "~>=~":
 	default:
-		if _, err := r.Compare(s, op, l.Fields[0], rt.Fields[0]); err != nil {
+		first, err := r.Compare(s, op, l.Fields[0], rt.Fields[0])
+		if err != nil {
 			return nil, err
+		}
+		if err := CheckRowComparison(first); err != nil || len(l.Fields) == 1 {
+			return first, err
 		}
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", op).
 			WithHint("Row comparison operators must be associated with btree operator families.")
@@ -233,6 +237,14 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 		out = &BoolOp{Op: Or, Args: []Expr{less, &BoolOp{Op: And, Args: []Expr{equal, out}}}}
 	}
 	return out, nil
+}
+
+// CheckRowComparison returns an error unless e, which applies the operator of a row comparison to a pair of fields, is boolean.
+func CheckRowComparison(e Expr) error {
+	if t := e.Type(); t.OID != types.OIDBool {
+		return sqlstate.New(sqlstate.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", t.Plain())
+	}
+	return nil
 }
 
 // mustNotRepeat reports whether an operand of a comparison may vary or runs a query, and compareOnce supports the comparison.

@@ -312,6 +312,9 @@ func (b *binder) binary(e *ast.Binary) (expr.Expr, error) {
 		return nil, err
 	}
 	if _, ok := e.R.(*ast.Row); ok && lok && !isComparison(e.Op.Name) {
+		if x, err := b.userOperatorOfRows(&e.Op, l, r, e.Pos); x != nil || err != nil {
+			return x, err
+		}
 		x, err := operatorUse{b, &e.Op}.registry().Compare(b.s, e.Op.Name, l, r)
 		return x, at(err, e.Pos)
 	}

@@ -90,7 +90,11 @@ func (b *binder) userOperatorOfRows(op *ast.Operator, l, r expr.Expr, pos ast.Po
 			return nil, at(err, pos)
 		case o == nil || !o.UserDefined:
 		case len(left.Fields) == 1:
-			return b.operator(op, field, right.Fields[i], pos)
+			x, err := b.operator(op, field, right.Fields[i], pos)
+			if err != nil {
+				return nil, err
+			}
+			return x, at(expr.CheckRowComparison(x), pos)
 		default:
 			return nil, errorf(sqlstate.FeatureNotSupported, pos, "could not determine interpretation of row comparison operator %s", op.Name).
 				WithHint("Row comparison operators must be associated with btree operator families.")

@@ -204,8 +204,8 @@ func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Po
 	if err != nil {
 		return nil, err
 	}
-	if t := test.Type(); t.OID != types.OIDBool {
-		return nil, errorf(sqlstate.DatatypeMismatch, pos, "row comparison operator must yield type boolean, not type %s", t.Plain())
+	if err := expr.CheckRowComparison(test); err != nil {
+		return nil, at(err, pos)
 	}
 	kind := expr.SubAny
 	if all {
