@@ -151,6 +151,9 @@ func UpdateSnapshot(ctx context.Context, txn Txn, s *Snapshot, known map[ID]Row)
 	}
 	e.s.logRead = txn.ReadTimestamp()
 	now = e.Finish(txn.ReadTimestamp())
+	for _, id := range changed {
+		linkEnumVersions(s.ByID(id), now.ByID(id))
+	}
 	return now, append(superseded, e.replacedUsers(s)...), nil
 }
 
@@ -241,5 +244,17 @@ func ApplyChanges(s *Snapshot, changes []Change) (now *Snapshot, superseded []*T
 			return nil, nil, u
 		}
 	}
+	for _, ch := range changes {
+		linkEnumVersions(s.ByID(ch.ID), now.ByID(ch.ID))
+	}
 	return now, append(superseded, e.replacedUsers(s)...), nil
+}
+
+// linkEnumVersions lets the users of an enum type find the labels of its next version. It ignores all other objects.
+func linkEnumVersions(was, is Descriptor) {
+	old, wasType := was.(*Type)
+	next, isType := is.(*Type)
+	if wasType && isType && next.Version > old.Version && old.SQLType().IsEnum() {
+		old.SQLType().Succeed(next.SQLType())
+	}
 }

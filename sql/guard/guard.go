@@ -37,12 +37,12 @@ func Run(work func() error) (err error) {
 	return work()
 }
 
-// Values is like Run, but only for the panics of operations on values: types.Mismatch and heaplimit.Refusal. It must be deferred. These
-// operations have changed nothing, so only the statement fails, and its session can continue.
+// Values is like Run, but only for the panics of operations on values: types.Mismatch, types.UnknownLabel and heaplimit.Refusal. It must be
+// deferred. These operations have changed nothing, so only the statement fails, and its session can continue.
 func Values(err *error) {
 	switch p := recover().(type) {
 	case nil:
-	case types.Mismatch, heaplimit.Refusal:
+	case types.Mismatch, types.UnknownLabel, heaplimit.Refusal:
 		*err = errorOf(p)
 	default:
 		panic(p)
@@ -51,6 +51,10 @@ func Values(err *error) {
 
 // errorOf must be called while the goroutine panics, because the stack still has the source of the panic then.
 func errorOf(p any) error {
+	if l, ok := p.(types.UnknownLabel); ok {
+		return sqlstate.New(sqlstate.InvalidBinaryRepr, "invalid internal value for enum %s", l.Type).
+			WithHint("If the type has just got a new label, repeat the statement.")
+	}
 	err := sqlstate.New(sqlstate.InternalError, "internal error: %v", p)
 	if _, ok := p.(heaplimit.Refusal); ok {
 		err = heaplimit.Err()

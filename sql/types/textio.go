@@ -92,10 +92,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case t.IsMultirange():
 		return appendMultirangeText(dst, t.Ranges, d.Multirange(), s)
 	case t.IsEnum():
-		if l, ok := t.Label(d.Int()); ok {
-			return append(dst, l.Name...)
-		}
-		return strconv.AppendInt(dst, d.Int(), 10)
+		return append(dst, t.labelOfValue(d).Name...)
 	}
 	// t is a pseudo-type, or its family is not that of the value. Use the family of the value.
 	switch d.fam {

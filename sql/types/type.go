@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/spanlite/spanlite/sql/quote"
 )
@@ -73,6 +74,8 @@ type T struct {
 	Elem     *T    // element type; arrays, int2vector and oidvector only
 	// Labels of an enum type in ascending Order.
 	Labels []EnumLabel
+	// next points to the version that has replaced an enum type, if there is one (Succeed).
+	next *atomic.Pointer[T]
 	// Fields of a composite type, or of a record whose columns are known.
 	Fields []Field
 	// Ranges is set for range and multirange types.
@@ -332,7 +335,7 @@ func ArrayOf(elem *T) *T {
 // NewEnum describes a user-defined enum type. Labels must be in ascending Order.
 func NewEnum(oid, arrayOID OID, schema, name string, labels []EnumLabel) *T {
 	return &T{OID: oid, Name: name, Schema: schema, Typmod: -1, Family: FamInt, Category: CatEnum, Kind: 'e',
-		Len: 4, ArrayOID: arrayOID, Labels: labels}
+		Len: 4, ArrayOID: arrayOID, Labels: labels, next: new(atomic.Pointer[T])}
 }
 
 // NewRecord describes an anonymous record whose columns are known.
@@ -428,6 +431,25 @@ func (t *T) Label(order int64) (EnumLabel, bool) {
 	}
 	return t.Labels[i], true
 }
+
+// Succeed records that next has replaced the enum type t. A running statement keeps t, but can still get rows with the labels of next, for
+// example after it has waited for a row. Succeed is safe for concurrent use.
+func (t *T) Succeed(next *T) { t.next.CompareAndSwap(nil, next) }
+
+// labelOfValue returns the label of a value of an enum type, even if only a later version of t has it. It panics with UnknownLabel if no
+// version has it.
+func (t *T) labelOfValue(d Datum) EnumLabel {
+	for version := t; version != nil; version = version.next.Load() {
+		if l, ok := version.Label(d.Int()); ok {
+			return l
+		}
+	}
+	panic(UnknownLabel{t.Name})
+}
+
+// UnknownLabel is the panic for a value that has no label in its enum type. Another node may just have added the label. Package guard turns the
+// panic into an error of the statement.
+type UnknownLabel struct{ Type string }
 
 // IsNumber reports whether t is an integer, float or numeric type.
 func (t *T) IsNumber() bool {
