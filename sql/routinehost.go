@@ -174,7 +174,11 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 		return run()
 	}
 	return h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical()), nested: true}, func(bool) error {
-		h.state.Txn.KV.StepStatement()
+		t := &h.state.Txn
+		if t.Attempt.HasSnapshot != p.Physical() {
+			t.KV.StepStatement()
+		}
+		t.Attempt.HasSnapshot = nil
 		return run()
 	})
 }

@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -143,9 +144,9 @@ func (b *block) commit() error {
 	var err error
 	switch {
 	case b.notifications.Sends():
-		err = b.notifications.Commit(b.state.Ctx, t, b.state.AwaitCatalogLease)
+		err = b.notifications.Commit(b.state.Ctx, t, b.commitDeadline)
 	case wrote:
-		err = b.endLeased(t, func() error { return t.Commit(b.state.Ctx) })
+		err = b.endLeased(t, b.commitDeadline, func() error { return t.Commit(b.state.Ctx) })
 	default:
 		err = t.Commit(b.state.Ctx)
 	}
@@ -496,11 +497,25 @@ func (b *block) prepareCommit() (err error) {
 	return nil
 }
 
+// commitDeadline prepares one attempt to commit. It returns the last timestamp at which the transaction may commit, or 0 if there is no limit.
+func (b *block) commitDeadline() (hlc.Timestamp, error) {
+	announced, err := b.srv.cfg.Schema.AnnounceCommit(b.state.Ctx, b.state.Txn.Catalog)
+	if err != nil {
+		return 0, err
+	}
+	leased, err := b.state.AwaitCatalogLease()
+	if announced != 0 && leased != 0 {
+		return min(announced, leased), err
+	}
+	return cmp.Or(announced, leased), err
+}
+
 // endLeased commits or prepares a transaction while the node has a catalog lease. After the lease ends, other nodes may change
 // the tables. If this process was suspended before this point, it must not write with outdated versions of the tables.
-func (b *block) endLeased(t *txn.Txn, end func() error) error {
+// awaitLease returns the deadline for each attempt.
+func (b *block) endLeased(t *txn.Txn, awaitLease func() (hlc.Timestamp, error), end func() error) error {
 	for attempt := 0; ; attempt++ {
-		deadline, err := b.state.AwaitCatalogLease()
+		deadline, err := awaitLease()
 		if err != nil {
 			return err
 		}

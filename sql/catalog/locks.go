@@ -43,6 +43,8 @@ type Locks struct {
 	lift func([]func(context.Context))
 	// atRelease are functions that Release calls.
 	atRelease []func()
+	// waited is the result of Waited.
+	waited int
 }
 
 type tableUse struct {
@@ -112,11 +114,15 @@ func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) erro
 	if l.InsteadOfWait != nil {
 		return l.InsteadOfWait()
 	}
+	l.waited++
 	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
 	ctx, cancel := LimitWait(ctx, l.Time, t.ID, l.Timeout)
 	defer cancel()
 	return l.Waiter(ctx).await(ctx, t, &t.rt.locks.unlocked, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
 }
+
+// Waited returns how often a use of a table has had to wait for a lock.
+func (l *Locks) Waited() int { return l.waited }
 
 // Use is the use of a table or sequence, for another node.
 type Use struct {
@@ -161,6 +167,11 @@ func (l *Locks) IsAmong(users Users) bool {
 // MayHaveWritten reports whether the transaction may have changed rows of a table, or the place where they are stored.
 func (l *Locks) MayHaveWritten(id ID) bool {
 	return l.IsAmong(Users{Table: id, From: UseWrite}) || slices.Contains(l.written, id) || l.Excludes(id, UseWrite)
+}
+
+// MayHaveWrittenAny reports whether the transaction may have changed the rows of any table.
+func (l *Locks) MayHaveWrittenAny() bool {
+	return len(l.written) > 0 || slices.ContainsFunc(l.used, func(u tableUse) bool { return u.mode == UseWrite })
 }
 
 // Uses are the uses and table locks of a transaction at a savepoint.

@@ -137,7 +137,8 @@ func (ex *Executor) ForgetSequences() {
 // query start here. It checks that the transaction may write if the plan does, takes the snapshot, and registers the transaction
 // as a user of the plan's tables.
 //
-// compile returns the plan of st. Executor.Enter calls it again if it has waited for a schema change.
+// compile returns the plan of st. Executor.Enter calls it again if a schema change has come between the plan and the snapshot, for example
+// during the wait for a table lock, or between Bind and Execute.
 func (ex *Executor) Enter(st ast.Statement, compile func(again bool) (*Plan, error)) (*Plan, error) {
 	return ex.EnterLate(st, false, compile)
 }
@@ -161,21 +162,46 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 		if len(ex.state.Active) > 0 {
 			ex.state.Txn.KV.FixSnapshot()
 		}
-		if err := ex.state.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+		ok, err := ex.lockAndTakeSnapshot(c, late)
+		switch {
+		case err != nil:
 			return nil, err
-		}
-		uses := c.Plan.Uses
-		if late && c.Plan.EarlyUses != nil {
-			uses = c.Plan.EarlyUses
-		}
-		if ok, err := ex.state.Txn.Catalog.UseAs(ex.state.Ctx, uses, c.Plan.Tables); ok || err != nil {
-			return c, err
-		}
-		// UseAs has waited for a schema change. The snapshot is too old for the data that the change has written.
-		if attempt == RetriesMax {
+		case ok && (attempt >= outdatedMax || !ex.planner.IsOutdated(c)):
+			return c, nil
+		case attempt == RetriesMax:
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 		}
 	}
+}
+
+// outdatedMax limits how often a statement is planned again after changes that have not replaced its tables. Some plans depend on the whole
+// catalog, so a stream of unrelated changes could starve them.
+const outdatedMax = 8
+
+// lockAndTakeSnapshot registers the transaction as a user of a plan's tables, and takes the snapshot. ok is false if a schema change has
+// replaced one of the tables.
+func (ex *Executor) lockAndTakeSnapshot(c *Plan, late bool) (ok bool, err error) {
+	s, uses := ex.state, c.Plan.Uses
+	if late && c.Plan.EarlyUses != nil {
+		uses = c.Plan.EarlyUses
+	}
+	if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+		return false, err
+	}
+	waited := s.Txn.Catalog.Locks.Waited()
+	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, uses, c.Plan.Tables); !ok || err != nil {
+		return false, err
+	}
+	// As in PostgreSQL, READ COMMITTED sees what the holder of a table lock has committed. The other levels keep the earlier snapshot.
+	if s.Txn.Catalog.Locks.Waited() != waited && s.Txn.SnapshotMoves() {
+		if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+			return false, err
+		}
+	}
+	if c.Plan.UsesSnapshot() {
+		err = s.CoverSnapshot()
+	}
+	return true, err
 }
 
 // newContext returns the context for one execution in the open transaction.

@@ -33,8 +33,9 @@ type Plan struct {
 	epoch                  uint64
 	// staleness is the lowest max_staleness of the plan's tables.
 	staleness time.Duration
-	// validFrom is a timestamp at which the objects of the plan had their definitions.
-	validFrom hlc.Timestamp
+	// validFrom is a timestamp at which the objects of the plan had their definitions. It is the result of State.TablesValidFrom after the
+	// planning, and plannedFrom is the result before it.
+	validFrom, plannedFrom hlc.Timestamp
 	// Call means that the statement is a CALL of a procedure.
 	Call bool
 	// private means that the plan depends on uncommitted DDL or on a catalog of the past, or that caches are off. It cannot be cached.

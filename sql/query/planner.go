@@ -129,6 +129,17 @@ func (pl *Planner) Fresh(c *Plan) bool {
 	return pl.state.Txn.Catalog == nil || !pl.state.Txn.Catalog.Private() && pl.state.Txn.AsOf == 0
 }
 
+// IsOutdated reports whether others have changed an object or a privilege that a plan depends on. In contrast to Fresh, it ignores the
+// session's own state, so it also suits a plan that was just made. It usually costs two atomic loads.
+func (pl *Planner) IsOutdated(c *Plan) bool {
+	source := pl.state.Node.Catalog
+	if source.Generation() == c.generation.Load() || c.reads == nil || pl.state.Txn.AsOf != 0 {
+		return false
+	}
+	now := source.Snapshot()
+	return now.TablesValidFrom(pl.state.Database) != c.plannedFrom && !c.reads.ValidIn(now)
+}
+
 // unaffected reports whether the objects and statistics that a plan uses are unchanged. It compares them once after each change of others.
 func (pl *Planner) unaffected(c *Plan) bool {
 	source, cache := pl.state.Node.Catalog, pl.node.Stats
@@ -330,6 +341,7 @@ func (pl *Planner) Optimize(coll *catalog.Collection, pc *bind.Context, st ast.S
 
 func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, st ast.Statement, sketchFrom int) (*Plan, error) {
 	generation, statistics, calls := coll.Generation(), pl.node.Stats.Generation(), pl.state.Txn.Calls
+	plannedFrom := pl.state.TablesValidFrom()
 	reads, stop := catalog.RecordReads(coll)
 	defer stop()
 	catalog.RecordTypes(coll, pc.ParamTypes)
@@ -360,7 +372,8 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 		private: coll.Private() || pl.state.Txn.AsOf != 0 || physical.ReadsPast() || pl.state.Vars.NoUserCode,
 		user:    pl.state.UserID, noRowSecurity: pl.state.Vars.NoRowSecurity, replica: pl.state.Vars.Planner.Replica,
 		tempSchema: pl.state.Temp.Schema, SearchPath: pl.state.Vars.SearchPath, Params: physical.Params, Columns: ResultColumns(physical.Result),
-		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), literals: literals, settings: pl.pathKey(),
+		staleness: tableStaleness(coll, physical.Tables), validFrom: pl.state.TablesValidFrom(), plannedFrom: plannedFrom,
+		literals: literals, settings: pl.pathKey(),
 	}
 	if pl.state.Txn.Calls != calls {
 		c.folded = pl.now()

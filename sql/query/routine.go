@@ -114,7 +114,24 @@ func (h RoutinePlanner) Use(p routine.Plan) (ok bool, err error) {
 	if h.state.Stable && slices.ContainsFunc(p.Physical().Tables, func(t *catalog.Table) bool { return h.atSnapshot(t) != t }) {
 		return false, nil // the plan was made for a later snapshot
 	}
-	return h.state.Txn.Catalog.UseAs(h.state.Ctx, p.Physical().Uses, p.Physical().Tables)
+	s := h.state
+	s.Txn.Attempt.HasSnapshot = nil
+	waited := s.Txn.Catalog.Locks.Waited()
+	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, p.Physical().Uses, p.Physical().Tables); !ok || err != nil {
+		return false, err
+	}
+	if s.Txn.Catalog.Locks.Waited() == waited && !s.Node.Catalog.ExpectsChange() {
+		return true, nil
+	}
+	// The plan may be older than the snapshot that the query is about to take. Only here can it still be replaced, so take that snapshot now.
+	steps := !s.Stable && s.Txn.SnapshotMoves() && s.Txn.KV.StepStatement()
+	if err := s.CoverSnapshot(); err != nil || h.planner.IsOutdated(p.(*Plan)) {
+		return false, err
+	}
+	if steps {
+		s.Txn.Attempt.HasSnapshot = p.Physical()
+	}
+	return true, nil
 }
 
 // CheckWritable implements routine.Planner.

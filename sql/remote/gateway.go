@@ -403,7 +403,10 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) { // it may draw numbers
 		grace = outcomeGrace
 	}
-	r := g.exchange(at.node, req, grace)
+	r := reply{status: declined}
+	if !g.Planner.IsOutdated(st.Chosen) { // the other node would plan for definitions that are newer than the snapshot of the rows
+		r = g.exchange(at.node, req, grace)
+	}
 	defer func() {
 		ended := out.Done || err != nil
 		if g.note(st, at, &r, ended); ended {

@@ -93,7 +93,10 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 			continue
 		}
 		s, p, err := r.use(f, b, i, args)
-		if p == nil && err == nil { // a table has changed since the statement was planned
+		for attempt := 0; p == nil && err == nil; attempt++ { // an object has changed since the statement was planned
+			if attempt == replansMax {
+				return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
+			}
 			clear(r.cached.bodies)
 			if err := r.checkArguments(f, c); err != nil {
 				return nil, nil, err
@@ -101,9 +104,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 			if b, err = r.bodyOf(f, c); err != nil {
 				return nil, nil, err
 			}
-			if s, p, err = r.use(f, b, i, args); p == nil && err == nil {
-				err = sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
-			}
+			s, p, err = r.use(f, b, i, args)
 		}
 		if err != nil {
 			return nil, nil, err

@@ -67,6 +67,18 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	return nil
 }
 
+// CoverSnapshot makes the node's catalog include the changes of each transaction whose rows the active snapshot can see. This is free unless
+// such a transaction is just committing ("Changes with rows" in package lease). Afterwards, the caller must check its plan.
+func (s *State) CoverSnapshot() error {
+	if !s.Node.Catalog.ExpectsChange() {
+		return nil
+	}
+	if err := s.Txn.KV.Settle(s.Ctx, txn.ForOrder); err != nil { // an uncertain read could move the snapshot past the commit
+		return err
+	}
+	return s.Node.Catalog.RefreshTo(s.Ctx, s.Txn.KV.ReadTimestamp())
+}
+
 // CatchUpAfterLock moves the snapshot of a repeated SERIALIZABLE statement to the present, if its reads so far are still valid. Call it
 // after the statement has got a table lock or an advisory lock.
 //
@@ -95,14 +107,17 @@ type planCatalog struct{ s *State }
 // change can cause a 40001 that PostgreSQL does not return.
 func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error) {
 	s, attempt := c.s, c.s.Txn.Attempt
-	stillReads := attempt.HasCursors || slices.ContainsFunc(s.Active, (*plan.Physical).ReadsTables)
 	// The holder of a row lock may have changed the catalog, and this node may not know yet. Even a plan with one table needs the refresh,
 	// because the holder may have moved the row into a new child of that table.
-	if stillReads {
-		if err := s.Node.Catalog.RefreshTo(ctx, awaited); err != nil {
-			return false, err
-		}
+	if s.Node.Catalog.ExpectsChange() {
+		awaited = s.Node.DB.Now() // the snapshot may move past other commits too
 	}
+	if err := s.Node.Catalog.RefreshTo(ctx, awaited); err != nil {
+		return false, err
+	}
+	// A remote executor must assume the worst, because it does not know the tables of the transaction's earlier statements.
+	stillReads := attempt.HasCursors || s.Txn.KV.SnapshotIsKept() || s.Args.RemoteExecutor ||
+		slices.ContainsFunc(s.Active, func(p *plan.Physical) bool { return p.ReadsTables() || p.Writes() })
 	switch now := s.Node.Catalog.Snapshot(); {
 	case s.Txn.Catalog.Locks.MissRowsOf(now):
 		return true, nil

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/catalogtest"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -48,6 +49,7 @@ func (singleNode) SchemaLock(context.Context, change.SchemaLockRequest) (func(co
 	return func(context.Context) {}, nil
 }
 func (singleNode) Drain(context.Context, catalog.Users, catalog.Waiter) error         { return nil }
+func (singleNode) Expect(context.Context, kv.TxnID, hlc.Timestamp) error              { return nil }
 func (singleNode) TakeUp(context.Context, kv.TxnID, map[catalog.ID]catalog.Row) error { return nil }
 func (singleNode) Keep(kv.TxnMeta, []catalog.PreparedTable)                           {}
 func (singleNode) Decided(context.Context, kv.TxnID)                                  {}

@@ -2,10 +2,13 @@ package testcluster
 
 import (
 	"fmt"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -130,6 +133,174 @@ func TestUpdateFindsRowInNewChild(t *testing.T) {
 				time.Sleep(time.Second)
 				exec(t, holder, "CREATE TABLE child () INHERITS (hot); INSERT INTO child TABLE hot; DELETE FROM ONLY hot; COMMIT")
 				wg.Wait()
+			})
+		}
+	}
+}
+
+// A step is a part of a story of two sessions. See tell.
+type step struct {
+	// by is "eve", "other" or "holder". "eve, bind" sends only Parse, Bind and Sync, and "eve, execute" runs that portal.
+	by, text string
+}
+
+const storySchema = `CREATE ROLE readers; CREATE ROLE eve IN ROLE readers; GRANT ALL ON hot TO eve;
+	CREATE TABLE secret (id int PRIMARY KEY, v text); INSERT INTO secret VALUES (1, 'old');
+	CREATE TABLE a AS SELECT 100 AS v; CREATE TABLE b (v int); CREATE VIEW w AS TABLE a;
+	CREATE TABLE p (id int, v int) PARTITION BY RANGE (id); CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (0) TO (10);
+	INSERT INTO p VALUES (1, 50), (2, 50);
+	CREATE TYPE mood AS ENUM ('sad'); CREATE TABLE moods (id int PRIMARY KEY, m mood, ms mood[]); INSERT INTO moods VALUES (1, 'sad');
+	CREATE FUNCTION ask(query text) RETURNS text LANGUAGE plpgsql AS 'DECLARE r text; BEGIN EXECUTE query INTO r; RETURN r; END';
+	CREATE FUNCTION total() RETURNS int8 LANGUAGE sql AS 'SELECT 1; SELECT sum(v) FROM w';
+	GRANT ALL ON secret, a, b, w, p, moods TO readers`
+
+const (
+	replaceView     = "INSERT INTO b TABLE a; DELETE FROM a; CREATE OR REPLACE VIEW w AS TABLE b"
+	attachPartition = "CREATE TABLE p2 (LIKE p); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES FROM (10) TO (20)"
+	revoke          = "REVOKE readers FROM eve"
+	writeSecret     = "UPDATE secret SET v = 'new'"
+)
+
+// tell runs the steps one second apart, and returns the last answer of eve. A statement of eve may wait while the others continue.
+func tell(t *testing.T, node int, level string, steps []step) (answer string) {
+	c, holder := startHotRow(t)
+	exec(t, holder, storySchema)
+	eve, other := connect(t, c, node), readCommitted(t, c, 3)
+	exec(t, eve, "SET ROLE eve; SET default_transaction_isolation = '"+level+"'")
+	var wg sync.WaitGroup
+	for _, s := range steps {
+		switch s.by {
+		case "holder":
+			exec(t, holder, s.text)
+		case "other":
+			exec(t, other, s.text)
+		case "eve":
+			wg.Wait()
+			wg.Go(func() { answer = fmt.Sprint(eve.Exec(t.Context(), s.text)) })
+		case "eve, bind":
+			wg.Wait()
+			answer = exchange(t, eve, &pgproto3.Parse{Query: s.text}, &pgproto3.Bind{DestinationPortal: "p"})
+		case "eve, execute":
+			answer = exchange(t, eve, &pgproto3.Execute{Portal: "p"})
+		}
+		time.Sleep(time.Second)
+	}
+	wg.Wait()
+	return answer
+}
+
+// exchange sends messages and Sync. It returns the rows and errors of the answer.
+func exchange(t *testing.T, s *Session, messages ...pgproto3.FrontendMessage) (answer string) {
+	for _, m := range append(messages, &pgproto3.Sync{}) {
+		s.conn.Frontend().Send(m)
+	}
+	require.NoError(t, s.conn.Frontend().Flush())
+	for {
+		m, err := s.conn.ReceiveMessage(t.Context())
+		require.NoError(t, err)
+		switch m := m.(type) {
+		case *pgproto3.DataRow:
+			answer += fmt.Sprintf("%s", m.Values)
+		case *pgproto3.ErrorResponse:
+			answer += m.Message
+		case *pgproto3.ReadyForQuery:
+			return answer
+		}
+	}
+}
+
+// TestPlanFitsSnapshot lets others change rows and definitions between the plan of a statement and its reads.
+func TestPlanFitsSnapshot(t *testing.T) {
+	const (
+		committed, repeatable, serializable = "read committed", "repeatable read", "serializable"
+		denied                              = "permission denied"
+		upsert                              = "INSERT INTO hot VALUES (1, 0), (2, 0) ON CONFLICT (id) DO UPDATE SET n = hot.n + 1"
+	)
+	afterLock := func(table, query, change string) []step {
+		return []step{{"holder", "BEGIN; LOCK " + table}, {"eve", query}, {"holder", change + "; COMMIT"}}
+	}
+	for name, tc := range map[string]struct {
+		levels []string
+		steps  []step
+		want   string // a regular expression
+	}{
+		"SELECT after a table lock": {[]string{committed},
+			afterLock("secret", "SELECT max(id) FROM secret", "INSERT INTO secret VALUES (2)"), `\[\[2\]\]`},
+		"DELETE after a table lock": {[]string{committed},
+			afterLock("secret", "DELETE FROM secret RETURNING id", "INSERT INTO secret VALUES (2)"), `\[\[1\] \[2\]\]`},
+		"an earlier snapshot after a table lock": {[]string{repeatable},
+			afterLock("secret", "SELECT max(id) FROM secret", "INSERT INTO secret VALUES (2)"), `\[\[1\]\]`},
+		"a view after a table lock": {[]string{committed},
+			afterLock("w", "SELECT sum(v) FROM w", replaceView+"; UPDATE b SET v = 200"), `\[\[200\]\]`},
+		"a view after a table lock in PL/pgSQL": {[]string{committed}, afterLock("w", "SELECT ask('SELECT sum(v) FROM w')", replaceView), `\[\[100\]\]`},
+		"a view after a table lock in SQL":      {[]string{committed}, afterLock("w", "SELECT total()", replaceView), `\[\[100\]\]`},
+		"a privilege after a table lock": {[]string{committed, serializable},
+			afterLock("secret", "TABLE secret", revoke+"; "+writeSecret), denied},
+		"a privilege after Bind": {[]string{committed, repeatable, serializable}, []step{
+			{"eve", "BEGIN"}, {"eve, bind", "DELETE FROM secret RETURNING v"}, {"other", revoke + "; " + writeSecret}, {"eve, execute", ""}}, denied},
+		"a view after Bind": {[]string{committed}, []step{
+			{"eve", "BEGIN"}, {"eve, bind", "UPDATE hot SET n = (SELECT sum(v) FROM w) RETURNING n"}, {"other", replaceView}, {"eve, execute", ""}}, `\[100\]`},
+		"a privilege while an upsert waits": {[]string{repeatable, serializable}, []step{
+			{"holder", "BEGIN; UPDATE secret SET v = v"}, {"eve", "INSERT INTO secret VALUES (1) ON CONFLICT (id) DO UPDATE SET v = secret.v RETURNING v"},
+			{"other", revoke}, {"holder", writeSecret + "; COMMIT"}}, denied},
+		"a partition from the holder of an upsert's row": {[]string{serializable}, []step{
+			{"eve", "BEGIN; SELECT sum(v) FROM p"}, {"holder", "BEGIN; UPDATE hot SET n = 5"}, {"eve", upsert},
+			{"holder", attachPartition + "; INSERT INTO p VALUES (11, 1); COMMIT"}}, "could not serialize"},
+		"a partition while an upsert waits": {[]string{serializable}, []step{
+			{"eve", "BEGIN; SELECT sum(v) FROM p"}, {"holder", "BEGIN; UPDATE hot SET n = 5"}, {"eve", upsert},
+			{"other", attachPartition + "; INSERT INTO p VALUES (11, 1)"}, {"holder", "COMMIT"}}, "could not serialize"},
+		"a privilege while a function has a cursor": {[]string{serializable}, []step{
+			{"eve", `CREATE TEMPORARY TABLE own (); CREATE FUNCTION pg_temp.peek() RETURNS text LANGUAGE plpgsql AS
+				'DECLARE c CURSOR FOR SELECT v FROM secret; r text; BEGIN OPEN c; PERFORM pg_sleep(2); TRUNCATE own; FETCH c INTO r; RETURN r; END'`},
+			{"eve", "SELECT pg_temp.peek()"}, {"other", revoke + "; " + writeSecret}}, `\[\[old\]\]|` + denied},
+		"a label while an UPDATE waits": {[]string{committed}, []step{
+			{"holder", "BEGIN; SELECT FROM moods FOR UPDATE"}, {"eve", "UPDATE moods SET id = id RETURNING m, m::text, ms, to_json(m)"},
+			{"other", "ALTER TYPE mood ADD VALUE 'ok'"}, {"other", "ALTER TYPE mood ADD VALUE 'glad'"},
+			{"holder", "UPDATE moods SET m = 'glad', ms = '{ok}'; COMMIT"}}, `\[\[glad glad \{ok\} "glad"\]\]`},
+	} {
+		for _, level := range tc.levels {
+			for _, node := range []int{1, 2} {
+				t.Run(fmt.Sprint(name, "/", level, "/", node), func(t *testing.T) {
+					Simulate(t, func(t *testing.T) { require.Regexp(t, tc.want, tell(t, node, level, tc.steps)) })
+				})
+			}
+		}
+	}
+}
+
+// TestRowsArriveWithTheirDefinitions reads on all nodes while a transaction commits both definitions and rows. The nodes learn of the
+// definitions after the commit, but no statement may combine the new rows with the old definitions.
+func TestRowsArriveWithTheirDefinitions(t *testing.T) {
+	for name, tc := range map[string]struct{ query, change, want string }{
+		"view":        {"SELECT sum(v) FROM w", replaceView, `^\[\[100\]\]`},
+		"in PL/pgSQL": {"SELECT ask('SELECT sum(v) FROM w')", replaceView, `^\[\[100\]\]`},
+		"in SQL":      {"SELECT total()", replaceView, `^\[\[100\]\]`},
+		"partition":   {"SELECT sum(v) FROM p", attachPartition + "; UPDATE p SET id = 12 WHERE id = 2", `^\[\[100\]\]`},
+		"privilege":   {"SELECT v FROM secret", revoke + "; " + writeSecret, `^\[\[old\]\]|permission denied`},
+	} {
+		for _, level := range []string{"read committed", "serializable"} {
+			if level == "serializable" && strings.HasPrefix(name, "in ") {
+				continue // as in PostgreSQL, a function plans with the newest definitions, even if its snapshot is older
+			}
+			t.Run(name+"/"+level, func(t *testing.T) {
+				Simulate(t, func(t *testing.T) {
+					c, writer := startHotRow(t)
+					exec(t, writer, storySchema)
+					c.Net.SetDelay(2*time.Millisecond, 2*time.Millisecond)
+					var wg sync.WaitGroup
+					var changed atomic.Bool
+					for i := range 12 {
+						eve := connect(t, c, 1+i%3)
+						exec(t, eve, "SET ROLE eve; SET default_transaction_isolation = '"+level+"'")
+						wg.Go(func() {
+							for !changed.Load() && assert.Regexp(t, tc.want, fmt.Sprint(eve.Exec(t.Context(), tc.query))) {
+							}
+						})
+					}
+					exec(t, writer, tc.change)
+					changed.Store(true)
+					wg.Wait()
+				})
 			})
 		}
 	}

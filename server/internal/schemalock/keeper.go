@@ -146,6 +146,16 @@ func (m *Manager) release(id lockID) {
 	}
 }
 
+// handleExpect handles the message that another node is about to commit changes of both the catalog and rows. It answers after the clock
+// uncertainty has passed, because this node's running statements may see commits until then.
+func (m *Manager) handleExpect(ctx context.Context, req expectRequest) (lockReply, error) {
+	if !m.serving.Load() {
+		return lockReply{Starting: true}, nil
+	}
+	m.catalog.Expect(req.Txn, req.Deadline)
+	return lockReply{Drained: true}, kv.Sleep(ctx, m.cfg.Clock.Width())
+}
+
 // handleTakeUp handles the message that a schema change on another node has committed. It refreshes this node's catalog, and then releases
 // all schema locks of this transaction.
 func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockReply, error) {
@@ -155,6 +165,7 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	if err := m.catalog.RefreshWith(ctx, req.Rows); err != nil {
 		return lockReply{}, err
 	}
+	m.catalog.Forget(req.Txn)
 	for _, id := range m.locks.keptFor(req.Txn) {
 		m.release(id)
 	}

@@ -95,6 +95,7 @@ const (
 	callStands  = "catalog.fence.stands"
 	callDecided = "catalog.decided"
 	callDrained = "catalog.drained"
+	callExpect  = "catalog.expect"
 	callTakeUp  = "catalog.takeup"
 	callWriters = "catalog.writers"
 )
@@ -109,6 +110,7 @@ var handlers = map[string]handler{
 	callStands:  answer(func(m *Manager, _ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil }),
 	callDecided: answer((*Manager).handleDecided),
 	callDrained: answer((*Manager).handleDrained),
+	callExpect:  answer((*Manager).handleExpect),
 	callTakeUp:  answer((*Manager).handleTakeUp),
 	callWriters: answer((*Manager).handleWriters),
 }

@@ -14,6 +14,15 @@
 // nodes can already see the rows of its transaction. So a node looks an unknown name up in the key space (catalog.Collection), and a
 // query that lists objects, such as one of pg_class, first reads the counter (Sync).
 //
+// # Changes with rows
+//
+// A transaction may revoke a privilege and write a secret, or replace a view and move its rows. Its rows are visible from its commit on, but
+// the nodes get its definitions a moment later. A statement that began in between would read the new rows with the old definitions.
+//
+// So such a transaction first tells all nodes to Expect it, and then commits above all snapshots that they have taken so far
+// (change.Node.AnnounceCommit). While a node expects a commit, each new statement refreshes the catalog up to its own snapshot, and is planned
+// again if necessary (query.Planner.IsOutdated). The commit has a deadline, so a failed one needs no further message.
+//
 // # The two-version rule
 //
 // Each node of a cluster holds a catalog lease. This is a row with two timestamps: the one up to which the node's snapshot is
@@ -133,8 +142,9 @@ type Source struct {
 	// epoch is the number of leases that the node has acquired.
 	epoch atomic.Uint64
 	// sole is the last result of Sole.
-	sole    atomic.Bool
-	commits commits
+	sole     atomic.Bool
+	commits  commits
+	expected expected
 	// moving is locked while the snapshot and the site change together.
 	site   atomic.Pointer[Site]
 	moving sync.RWMutex
@@ -336,6 +346,7 @@ func (s *Source) adopt(next *catalog.Snapshot, superseded []*catalog.Table) {
 	if next.Changed(old) {
 		s.generation.Add(1)
 	}
+	s.expected.remove(func(_ kv.TxnID, deadline hlc.Timestamp) bool { return deadline <= next.AsOf })
 }
 
 // logUnreadable logs the objects that have become unreadable since the snapshot old.

@@ -77,7 +77,7 @@ func (s *Source) RefreshTo(ctx context.Context, ts hlc.Timestamp) error {
 	if s.snapshot.Load().AsOf >= ts {
 		return nil
 	}
-	if s.Sole(ctx) {
+	if s.Sole(ctx) && !s.ExpectsChange() { // the snapshot must reach the deadline of a failed commit
 		return s.RefreshIfBehind(ctx)
 	}
 	if err := s.take(ctx); err != nil {

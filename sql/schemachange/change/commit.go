@@ -11,6 +11,56 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
+// announcedPeriod is the time within which an announced transaction must commit. If the commit fails, all statements refresh the catalog for
+// this long.
+const announcedPeriod = 2 * time.Second
+
+// AnnounceCommit keeps statements from reading the rows of a transaction with the definitions from before it. See "Changes with rows" in
+// package lease. The session calls it before each attempt to commit. The result is the last timestamp at which the transaction may commit,
+// or 0 if there is no limit.
+func (e *Node) AnnounceCommit(ctx context.Context, coll *catalog.Collection) (deadline hlc.Timestamp, err error) {
+	if !needsAnnouncement(coll) {
+		return 0, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, takeUpTimeout)
+	defer cancel()
+	id := coll.Locks.Holder().ID
+	for period := announcedPeriod; ; period *= 2 { // a slow node can use up the period
+		deadline = e.Config.DB.Now().Add(period)
+		e.Config.Source.Expect(id, deadline)
+		if !e.Config.Source.Alone() {
+			if err := e.Config.Peers.Expect(ctx, id, deadline); err != nil {
+				return 0, err
+			}
+		}
+		present, err := e.Config.Clock.Present(ctx)
+		if err != nil {
+			return 0, err
+		}
+		if present.Add(announcedPeriod/4) <= deadline {
+			coll.Txn().CommitNotBefore(present)
+			return deadline, nil
+		}
+	}
+}
+
+// needsAnnouncement reports whether a plan from before the transaction could misread rows that it sees after the commit. No such plan uses a
+// new object, and none runs beside an exclusive lock on its table. A new label of an enum counts even without rows, because other
+// transactions can store it at once.
+func needsAnnouncement(coll *catalog.Collection) bool {
+	if !coll.HasChanges() || coll.Temps().OnlyPrivate() {
+		return false
+	}
+	writes := coll.Locks.MayHaveWrittenAny()
+	for was := range coll.EachChange {
+		t, isType := was.(*catalog.Type)
+		if isType && t.SQLType().IsEnum() || writes && was != nil && !coll.Locks.Excludes(was.Head().ID, catalog.UseRead) {
+			return true
+		}
+	}
+	return false
+}
+
 // AfterCommit publishes the changes of a committed transaction on this node and informs the others. It also starts the deletion
 // of data of dropped objects in the background.
 //
@@ -32,7 +82,9 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 		c.rows = catalog.RowsOf(changes)
 	}
 	err := e.Config.Source.Publish(ctx, changes)
-	if err != nil && coll.Path.Session != nil && coll.UsesTemporary() {
+	if err == nil {
+		e.Config.Source.Forget(c.txn)
+	} else if coll.Path.Session != nil && coll.UsesTemporary() {
 		coll.Path.Session.Lost(err)
 	}
 	var telling sync.WaitGroup // the two ways to tell other nodes share their round trips
@@ -52,7 +104,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 	return warning
 }
 
-// takeUpTimeout limits the calls of awaitOthers.
+// takeUpTimeout limits the calls of AnnounceCommit and awaitOthers.
 const takeUpTimeout = 10 * time.Second
 
 // commit describes a committed transaction for awaitOthers. rows and lifts may be nil.

@@ -104,6 +104,10 @@ type Peers interface {
 	// updates its catalog snapshot. The errors are those of SchemaLock.
 	Drain(ctx context.Context, users catalog.Users, w catalog.Waiter) error
 
+	// Expect calls lease.Source.Expect on every other node that may use the catalog. When it returns, the cluster's time has passed all
+	// snapshots that these nodes had taken before. If ctx times out because a node does not answer, the error is 57P03.
+	Expect(ctx context.Context, id kv.TxnID, deadline hlc.Timestamp) error
+
 	// TakeUp waits until every other node has updated its catalog snapshot, or has lost the right to use it. It also releases the
 	// schema locks of a committed transaction, so that their lifts have nothing to do if it succeeds. rows are descriptors that the
 	// transaction has written.
