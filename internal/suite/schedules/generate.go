@@ -55,6 +55,7 @@ var (
 	noWait           = feature("nowait") // also pg_try_advisory_xact_lock
 	advisoryLocks    = feature("advisory-locks")
 	sessionLocks     = feature("session-locks")
+	tableLocks       = feature("table-locks")
 	repeatableRead   = feature("repeatable-read")
 	serializable     = feature("serializable")
 )
@@ -331,7 +332,8 @@ func (g *generator) schedule(schema schema) schedule {
 	// Applications run the same statement in many sessions.
 	common := g.clientStatement()
 	for session := range scripts {
-		scripts[session] = g.script(common)
+		// Only one session locks a table. In Spanlite, a second LOCK TABLE can pass a statement that waits for the first (docs/sql.md).
+		scripts[session] = g.script(common, session == 0 && g.on(tableLocks) && g.oneIn(4))
 	}
 	for slices.ContainsFunc(scripts, func(script []part) bool { return len(script) > 0 }) {
 		// The last step of a script tends to come late, so that others meet its locks.
@@ -366,8 +368,9 @@ func (g *generator) rows() (sql string) {
 	return sql
 }
 
-// script returns the steps of a session: a transaction block, or statements outside of one.
-func (g *generator) script(common part) (steps []part) {
+// script returns the steps of a session: a transaction block, or statements outside of one. If locksTable is true, a block
+// begins with LOCK TABLE.
+func (g *generator) script(common part, locksTable bool) (steps []part) {
 	for range 1 + g.IntN(3) {
 		steps = append(steps, oneOf(g, common, g.clientStatement(), g.clientStatement()))
 	}
@@ -409,6 +412,10 @@ func (g *generator) script(common part) (steps []part) {
 	}
 	if (g.on(deferredTriggers) || g.on(foreignKeys)) && g.oneIn(12) {
 		weave("set constraints all immediate")
+	}
+	if locksTable {
+		mode := oneOf(g, "share", "share row exclusive", "exclusive", "access exclusive")
+		steps = slices.Insert(steps, 0, leaf("lock table %s in %s mode;", tables[g.table(0)], mode))
 	}
 	begin, end := leaf("begin;"), []part{leaf("%s;", oneOf(g, "commit", "commit", "commit", "commit", "rollback"))}
 	if g.on(sessionLocks) && g.oneIn(12) {
