@@ -525,6 +525,9 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 	if y, err := b.writtenCast(e, x, t); y != nil || err != nil {
 		return y, at(err, e.Pos)
 	}
+	if from := x.Type(); from.OID == t.OID && from.Typmod != -1 && t.Typmod == -1 {
+		return &expr.Cast{Arg: x, T: t}, nil // the value stays, but CREATE TABLE AS must not copy the modifier
+	}
 	x, err = expr.NewCast(b.s, x, t)
 	pos := e.Pos
 	if p := e.X.Position(); p != ast.NoPos && x == nil && sqlstate.CodeOf(err) != sqlstate.CannotCoerce {

@@ -89,7 +89,7 @@ func (p *printer) unwrap(e ast.Expr) ast.Expr {
 			return e // the cast is printed for each element
 		}
 		from := p.typeOf(c.X)
-		if from.OID == t.OID && (t.Typmod == -1 || t.Typmod == from.Typmod) {
+		if from.OID == t.OID && t.Typmod == from.Typmod {
 			e = c.X
 			continue
 		}

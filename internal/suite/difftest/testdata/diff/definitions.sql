@@ -343,3 +343,15 @@ select * from reexpressed;
 insert into reexpressed values (30);
 alter table reexpressed alter v set expression as (a * 3);
 drop table reexpressed;
+-- A cast that removes the modifier of a column is printed, and its result has no modifier.
+create table modified (a numeric(8, 1) check (a::numeric > 0), b int, c numeric, s varchar(5) check (s::varchar <> ''), check (b + c > 0));
+alter table modified alter b type numeric(8, 1);
+create view unmodified as select a::numeric, a::numeric(8, 1) as same, c::numeric, s::varchar from modified;
+select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'modified'::regclass order by 1;
+select pg_get_viewdef('unmodified'), pg_get_viewdef('unmodified', true);
+insert into modified values (1.25, 1, 1, 'abc');
+create table copied as select a::numeric, s::varchar, array[s]::varchar[] as l, (s collate "C")::varchar as o from modified where s::varchar = 'abc' group by a, s;
+insert into copied values (1.25, 'more than five');
+select * from copied order by a;
+select attname, format_type(atttypid, atttypmod), attcollation from pg_attribute where attrelid = 'copied'::regclass and attnum > 0 order by attnum;
+drop table modified, copied cascade;
