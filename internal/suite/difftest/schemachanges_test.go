@@ -81,7 +81,7 @@ func (r *schemaRound) randomStep() error {
 		_ = r.step(r.pick("savepoint s", "savepoint s", "savepoint s", "rollback to s"))
 	}
 	sql := noName
-	for strings.Contains(sql, noName) {
+	for strings.Contains(sql, noName) || r.detachesKeyTarget(sql) {
 		r.table = r.expand("<tables>")
 		sql = r.expand("<statement>")
 	}
@@ -209,15 +209,12 @@ func postgresFails(sql string, err error) bool {
 
 var detaches = regexp.MustCompile(`detach partition (\w+)$`)
 
-// keysToDetached returns the partitions' copies of the foreign keys that reference the very table which a statement detaches. DETACH
-// cannot violate them. But PostgreSQL takes them for copies of a foreign key to the parent, and refuses if a row is referenced.
-func (r *schemaRound) keysToDetached(sql string) []string {
+// detachesKeyTarget reports whether a statement detaches a table that a foreign key of a partitioned table references. PostgreSQL takes the
+// partitions' copies of this key for copies of a key to the parent. So it refuses if a row is referenced, and otherwise drops the copies.
+func (r *schemaRound) detachesKeyTarget(sql string) bool {
 	m := detaches.FindStringSubmatch(sql)
-	if m == nil {
-		return nil
-	}
-	return r.ask("select k.conname from pg_constraint k join pg_constraint p on (p.oid, p.confrelid) = (k.conparentid, k.confrelid) " +
-		"where k.confrelid = '" + m[1] + "'::regclass")
+	return m != nil && len(r.ask("select 1 from pg_constraint k join pg_constraint p on (p.oid, p.confrelid) = (k.conparentid, k.confrelid) "+
+		"where k.confrelid = to_regclass('"+m[1]+"')")) > 0
 }
 
 var updates = regexp.MustCompile(`^update (\w+) set (\w+) = `)
@@ -237,7 +234,7 @@ func (r *schemaRound) keysLeftByUpdate(sql string) []string {
 func (r *schemaRound) agree(sql string) error {
 	ctx, cancel := context.WithTimeout(r.t.Context(), statementTimeout)
 	defer cancel()
-	unaffected := append(r.keysToDetached(sql), r.keysLeftByUpdate(sql)...)
+	unaffected := r.keysLeftByUpdate(sql)
 	want := r.postgres.run(ctx, sql, simple)
 	e, refused := errors.AsType[*pgconn.PgError](want.err)
 	if postgresFails(sql, want.err) || refused && e.Code == "23503" && slices.Contains(unaffected, e.ConstraintName) {
@@ -269,7 +266,9 @@ func sameFailure(sql string, want, got error) bool {
 	// A new type may fit neither a foreign key nor an expression that uses the column.
 	misfits := map[string]bool{w.Code: true, g.Code: true}
 	twoUsers := strings.Contains(sql, " type ") && misfits["42804"] && misfits["42883"]
-	return w.Code == g.Code || invalidRow || twoUsers || severalActions.MatchString(sql) && !strings.HasPrefix(g.Code, "XX")
+	// PostgreSQL notices the pending events of a child only after it has accepted the change of the parent.
+	busyChild := w.Code == "42809" && strings.HasSuffix(g.Message, "pending trigger events")
+	return w.Code == g.Code || invalidRow || twoUsers || busyChild || severalActions.MatchString(sql) && !strings.HasPrefix(g.Code, "XX")
 }
 
 func (r *schemaRound) requireSame(what string, want, got []string) {
