@@ -138,12 +138,14 @@ func (s *Settings) label(t *T, name string) (order int64, ok bool) {
 	if s != nil && s.Literals != nil {
 		seen = s.Literals.labels
 	}
-	for _, l := range t.Labels {
-		if l.Name == name {
-			if seen != nil {
-				seen[labelOf{t.OID, l.Name}] = l.Order
+	for _, labels := range [][]EnumLabel{t.Labels, t.NewestLabels()} {
+		for _, l := range labels {
+			if l.Name == name {
+				if seen != nil {
+					seen[labelOf{t.OID, l.Name}] = l.Order
+				}
+				return l.Order, true
 			}
-			return l.Order, true
 		}
 	}
 	order, ok = seen[labelOf{t.OID, name}]

@@ -18,7 +18,7 @@ func StableHash(t *T, d Datum, seed uint64) uint64 {
 	switch t.Family {
 	case FamInt:
 		if t.IsEnum() {
-			return hashWord(uint32(t.labelOfValue(d).OID), seed)
+			return hashWord(uint32(t.labelOfValue(d, nil).OID), seed)
 		}
 		if t.OID == OIDPgLSN || t.OID == OIDXid8 {
 			return hashInt8(int64(d.Uint64()), seed)

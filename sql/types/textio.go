@@ -92,7 +92,7 @@ func appendText(dst []byte, t *T, d Datum, s *Settings) []byte {
 	case t.IsMultirange():
 		return appendMultirangeText(dst, t.Ranges, d.Multirange(), s)
 	case t.IsEnum():
-		return append(dst, t.labelOfValue(d).Name...)
+		return append(dst, t.labelOfValue(d, s).Name...)
 	}
 	// t is a pseudo-type, or its family is not that of the value. Use the family of the value.
 	switch d.fam {

@@ -436,15 +436,32 @@ func (t *T) Label(order int64) (EnumLabel, bool) {
 // example after it has waited for a row. Succeed is safe for concurrent use.
 func (t *T) Succeed(next *T) { t.next.CompareAndSwap(nil, next) }
 
+// NewestLabels returns the labels of the newest version of an enum type.
+func (t *T) NewestLabels() []EnumLabel { return t.newest().Labels }
+
+func (t *T) newest() *T {
+	for t.next != nil && t.next.Load() != nil {
+		t = t.next.Load()
+	}
+	return t
+}
+
 // labelOfValue returns the label of a value of an enum type, even if only a later version of t has it. It panics with UnknownLabel if no
-// version has it.
-func (t *T) labelOfValue(d Datum) EnumLabel {
-	for version := t; version != nil; version = version.next.Load() {
-		if l, ok := version.Label(d.Int()); ok {
-			return l
+// version has it. s may be nil.
+func (t *T) labelOfValue(d Datum, s *Settings) EnumLabel {
+	l, ok := t.Label(d.Int())
+	if !ok {
+		l, ok = t.newest().Label(d.Int())
+	}
+	if !ok && s != nil && s.Names != nil { // a function of the statement may have added the label
+		if own := s.Names.LookupType(t.OID); own != nil {
+			l, ok = own.Label(d.Int())
 		}
 	}
-	panic(UnknownLabel{t.Name})
+	if !ok {
+		panic(UnknownLabel{t.Name})
+	}
+	return l
 }
 
 // UnknownLabel is the panic for a value that has no label in its enum type. Another node may just have added the label. Package guard turns the

@@ -372,7 +372,7 @@ func arrayOperators() []*expr.Operator {
 
 func enumFunctions() []*expr.Function {
 	label := func(c *expr.Call, i int) (datum, error) {
-		l := c.Args[0].Type().Labels
+		l := c.Args[0].Type().NewestLabels()
 		if len(l) == 0 {
 			return null, nil
 		}
@@ -384,7 +384,7 @@ func enumFunctions() []*expr.Function {
 	rng := func(_ *ctx, c *expr.Call, a []datum) (datum, error) {
 		t := c.Args[0].Type()
 		var out []datum
-		for _, l := range t.Labels {
+		for _, l := range t.NewestLabels() {
 			if len(a) > 1 && (!a[0].IsNull() && l.Order < a[0].Int() || !a[1].IsNull() && l.Order > a[1].Int()) {
 				continue
 			}
