@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -22,6 +23,8 @@ type boundQuery struct {
 	// text is the stored form of the query, and deps are its dependencies.
 	text string
 	deps []catalog.Dependency
+	// relations has all relations that the query reads, also through views.
+	relations []catalog.Relation
 	// temporary means that the query reads a temporary relation.
 	temporary bool
 }
@@ -51,13 +54,52 @@ func bindQuery(x *change.Txn, q ast.Statement, view, kept bool) (*boundQuery, er
 	if len(l.Params) > len(pc.ParamTypes) {
 		return nil, sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(l.Params))
 	}
-	out := &boundQuery{result: l.Result, text: text, deps: deps}
+	out := &boundQuery{result: l.Result, text: text, deps: deps, relations: l.Relations}
 	temp := x.Catalog.Path.TempSchema
 	out.temporary = temp != 0 && slices.ContainsFunc(l.Relations, func(r catalog.Relation) bool {
 		// A table that the query only reads through its parent is no dependency.
 		return r.Head().Schema == temp && slices.ContainsFunc(deps, func(d catalog.Dependency) bool { return d.ID == r.Head().ID })
 	})
 	return out, nil
+}
+
+// rebindsMax limits how often schema changes can make bindAndLock bind its query again.
+const rebindsMax = 50
+
+// bindAndLock binds the query of a new table, and takes the locks for reading its tables. So the columns of the result cannot change before the
+// query runs, except through a view (requireSameViews).
+func bindAndLock(x *change.Txn, q *ast.Select, kept bool) (*boundQuery, error) {
+	for range rebindsMax {
+		bound, err := bindQuery(x, q, false, kept)
+		if err != nil {
+			return nil, err
+		}
+		var tables []*catalog.Table
+		for _, r := range bound.relations {
+			// The query later locks the partitions that it needs.
+			if t, ok := r.(*catalog.Table); ok && !slices.ContainsFunc(bound.relations, func(p catalog.Relation) bool { return p.Head().ID == t.Parent }) {
+				tables = append(tables, t)
+			}
+		}
+		waited := x.Catalog.Locks.Waited()
+		if ok, err := x.Catalog.Use(x.Ctx, tables...); err != nil || ok && x.Catalog.Locks.Waited() == waited {
+			return bound, err
+		}
+	}
+	return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+}
+
+// requireSameViews returns an error if another transaction has dropped or renamed a view of the query. No lock prevents this, and a second
+// binding of the query may then have found a view with other columns.
+func (q *boundQuery) requireSameViews(x *change.Txn) error {
+	for _, r := range q.relations {
+		if v, ok := r.(*catalog.View); ok && v.ID >= catalog.FirstUserID && !x.Catalog.Locks.Alters(v.ID) {
+			if now := x.Catalog.ByID(v.ID); now == nil || now.Head().Name != v.Name || now.Head().Schema != v.Schema {
+				return &kv.RetryError{Reason: kv.RetrySerializable}
+			}
+		}
+	}
+	return nil
 }
 
 // columns returns the result columns as columns of a view or of a table. names replaces the first names.
@@ -258,7 +300,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err != nil {
 		return change.WithoutPosition(err)
 	}
-	bound, err := bindQuery(x, q, false, stmt.Materialized)
+	bound, err := bindAndLock(x, q, stmt.Materialized)
 	if err != nil {
 		return err
 	}
@@ -322,7 +364,10 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 		// Statements that modify data are allowed only in the WITH clause of the outermost statement, so move it to the INSERT.
 		insert.With, source.With = q.With, nil
 	}
-	return x.Session.Fill(x.Ctx, t, insert, nil)
+	if err := x.Session.Fill(x.Ctx, t, insert, nil); err != nil {
+		return err
+	}
+	return bound.requireSameViews(x)
 }
 
 // usesParameters reports whether a bound query refers to parameters or variables of the caller. It then has another stored form
