@@ -92,13 +92,13 @@ func (s *Session) Parse(name, text string, paramTypes []uint32) error {
 	}
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
-	if err := s.prepared.prepareText(name, text, paramTypes); err != nil {
+	if err := s.prepared.prepareText(name, text, paramTypes, s.block); err != nil {
 		return s.failed(err, text)
 	}
 	return nil
 }
 
-func (all *preparedStatements) prepareText(name, text string, paramTypes []uint32) error {
+func (all *preparedStatements) prepareText(name, text string, paramTypes []uint32, b *block) error {
 	if err := cmp.Or(sqlstate.CheckUTF8String(name), sqlstate.CheckUTF8String(text)); err != nil {
 		return err
 	}
@@ -131,7 +131,7 @@ func (all *preparedStatements) prepareText(name, text string, paramTypes []uint3
 		ps.declared = append(ps.declared, t)
 	}
 	if ps.stmt != nil && bind.Handles(ps.stmt.AST) {
-		if err := all.describe(ps); err != nil {
+		if err := all.describeUnlocked(ps, b); err != nil {
 			return err
 		}
 	} else if ps.stmt != nil && ps.stmt.Params > 0 {
@@ -396,6 +396,39 @@ func (all *preparedStatements) describe(ps *preparedStatement) error {
 		ps.described = ps.compiled.Columns
 	}
 	return err
+}
+
+// describeUnlocked is like describe, but first waits while another transaction locks a table of the statement exclusively. That transaction
+// may add a column. The execution would wait for it anyway, and then fail because the client has got the old columns.
+func (all *preparedStatements) describeUnlocked(ps *preparedStatement, b *block) error {
+	for s := all.state; ; ps.compiled = nil {
+		if err := all.describe(ps); err != nil {
+			return err
+		}
+		locked := lockedTable(ps.compiled.Plan, &s.Catalog().Locks)
+		if locked == nil || ps.described == nil || s.Txn.AsOf != 0 || query.AsOfQuery(ps.stmt.AST) != nil {
+			return nil
+		}
+		b.enterImplicit(ps.stmt.AST)
+		s.EnsureTxn()
+		if _, err := s.Txn.Catalog.Use(s.Ctx, locked); err != nil {
+			return err
+		}
+	}
+}
+
+// lockedTable returns a table that a plan needs before its first row, and whose readers must wait. It returns nil if there is none.
+func lockedTable(p *plan.Physical, own *catalog.Locks) *catalog.Table {
+	uses := p.Uses
+	if p.EarlyUses != nil {
+		uses = p.EarlyUses
+	}
+	for i, t := range p.Tables {
+		if uses[i] >= catalog.UseRead && own.WouldWaitToRead(t) {
+			return t
+		}
+	}
+	return nil
 }
 
 // refresh compiles a prepared statement again if the catalog or the search path has changed. The types of its result must stay the same, because the

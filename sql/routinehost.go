@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -173,15 +174,30 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 		}
 		return run()
 	}
-	return h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical()), nested: true}, func(bool) error {
-		t := &h.state.Txn
+	t, attempts := &h.state.Txn, 0
+	err := h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical()), nested: true}, func(bool) error {
 		if t.Attempt.HasSnapshot != p.Physical() {
 			t.KV.StepStatement()
 		}
 		t.Attempt.HasSnapshot = nil
+		if attempts++; attempts > 1 {
+			if err := h.state.CoverSnapshot(); err != nil {
+				return err
+			}
+			if h.portals.planner.IsOutdated(p.(*query.Plan)) {
+				return errOutdated
+			}
+		}
 		return run()
 	})
+	if err == errOutdated { // only a new call of the function can plan the query again, so the caller must start over
+		return &kv.RetryError{Reason: kv.RetryUncertain}
+	}
+	return err
 }
+
+// errOutdated ends the attempts at a function's query, because its plan is too old for another snapshot.
+var errOutdated = errors.New("sql: the plan of the query is outdated")
 
 func (h routineTransaction) MayEnd(commit bool) error {
 	verb := "roll back"

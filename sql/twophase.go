@@ -231,6 +231,9 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
+	if commit {
+		b.srv.cfg.Schema.AnnouncePrepared(b.state.Ctx, row)
+	}
 	defer b.state.NoteWrite()
 	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced
 	if err := b.state.Node.DB.FinishPrepared(ctx, rec, commit); err != nil {

@@ -121,6 +121,9 @@ func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) erro
 	return l.Waiter(ctx).await(ctx, t, &t.rt.locks.unlocked, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
 }
 
+// WouldWaitToRead reports whether a lock of another transaction keeps the readers of a table waiting.
+func (l *Locks) WouldWaitToRead(t *Table) bool { return t.rt != nil && !t.Admits(l, UseRead) }
+
 // Waited returns how often a use of a table has had to wait for a lock.
 func (l *Locks) Waited() int { return l.waited }
 

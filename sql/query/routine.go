@@ -114,22 +114,22 @@ func (h RoutinePlanner) Use(p routine.Plan) (ok bool, err error) {
 	if h.state.Stable && slices.ContainsFunc(p.Physical().Tables, func(t *catalog.Table) bool { return h.atSnapshot(t) != t }) {
 		return false, nil // the plan was made for a later snapshot
 	}
-	s := h.state
-	s.Txn.Attempt.HasSnapshot = nil
-	waited := s.Txn.Catalog.Locks.Waited()
+	s, attempt := h.state, &h.state.Txn.Attempt
+	attempt.HasSnapshot = nil
 	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, p.Physical().Uses, p.Physical().Tables); !ok || err != nil {
 		return false, err
 	}
-	if s.Txn.Catalog.Locks.Waited() == waited && !s.Node.Catalog.ExpectsChange() {
-		return true, nil
-	}
-	// The plan may be older than the snapshot that the query is about to take. Only here can it still be replaced, so take that snapshot now.
-	steps := !s.Stable && s.Txn.SnapshotMoves() && s.Txn.KV.StepStatement()
-	if err := s.CoverSnapshot(); err != nil || h.planner.IsOutdated(p.(*Plan)) {
+	// The plan must not be older than the snapshot of the query. Only here can it still be replaced, so take that snapshot now.
+	stepped := !s.Stable && s.Txn.SnapshotMoves() && s.Txn.KV.StepStatement()
+	if err := s.CoverSnapshot(); err != nil {
 		return false, err
 	}
-	if steps {
-		s.Txn.Attempt.HasSnapshot = p.Physical()
+	if attempt.Outdated < outdatedMax && h.planner.IsOutdated(p.(*Plan)) {
+		attempt.Outdated++
+		return false, nil
+	}
+	if attempt.Outdated = 0; stepped {
+		attempt.HasSnapshot = p.Physical()
 	}
 	return true, nil
 }

@@ -84,7 +84,8 @@ type Planner interface {
 	// PlanKey identifies the settings that plans depend on.
 	PlanKey() string
 
-	// Use registers the transaction as a user of the plan's tables. It returns false if the plan is outdated.
+	// Use registers the transaction as a user of the plan's tables, and takes the snapshot for the next call of Statement. It returns false
+	// if the plan is outdated.
 	Use(p Plan) (ok bool, err error)
 	// CheckWritable returns an error if a statement writes and the transaction is read-only.
 	CheckWritable(p *plan.Physical, st ast.Statement) error

@@ -107,6 +107,8 @@ type Attempt struct {
 	CatchUps int
 	// HasSnapshot is the plan of a function's next query, if its snapshot was taken together with its table locks. Otherwise it is nil.
 	HasSnapshot *plan.Physical
+	// Outdated counts the successive plans for that query which schema changes have outdated.
+	Outdated int
 }
 
 // TxnNumbers is what a transaction has told its client about the numbers of transactions.

@@ -140,7 +140,8 @@ func TestUpdateFindsRowInNewChild(t *testing.T) {
 
 // A step is a part of a story of two sessions. See tell.
 type step struct {
-	// by is "eve", "other" or "holder". "eve, bind" sends only Parse, Bind and Sync, and "eve, execute" runs that portal.
+	// by is "eve", "other" or "holder". "eve, extended" uses the extended protocol. "eve, bind" only binds a portal, which
+	// "eve, execute" runs.
 	by, text string
 }
 
@@ -177,6 +178,10 @@ func tell(t *testing.T, node int, level string, steps []step) (answer string) {
 		case "eve":
 			wg.Wait()
 			wg.Go(func() { answer = fmt.Sprint(eve.Exec(t.Context(), s.text)) })
+		case "eve, extended":
+			wg.Go(func() {
+				answer = exchange(t, eve, &pgproto3.Parse{Query: s.text}, &pgproto3.Bind{}, &pgproto3.Execute{})
+			})
 		case "eve, bind":
 			wg.Wait()
 			answer = exchange(t, eve, &pgproto3.Parse{Query: s.text}, &pgproto3.Bind{DestinationPortal: "p"})
@@ -253,10 +258,23 @@ func TestPlanFitsSnapshot(t *testing.T) {
 			{"eve", `CREATE TEMPORARY TABLE own (); CREATE FUNCTION pg_temp.peek() RETURNS text LANGUAGE plpgsql AS
 				'DECLARE c CURSOR FOR SELECT v FROM secret; r text; BEGIN OPEN c; PERFORM pg_sleep(2); TRUNCATE own; FETCH c INTO r; RETURN r; END'`},
 			{"eve", "SELECT pg_temp.peek()"}, {"other", revoke + "; " + writeSecret}}, `\[\[old\]\]|` + denied},
+		"CREATE TABLE AS after a dropped column": {[]string{committed}, append(
+			afterLock("secret", "CREATE TEMPORARY TABLE x AS TABLE secret", "ALTER TABLE secret DROP id"), step{"eve", "SELECT to_json(x) FROM x"}),
+			`\{"v":"old"\}`},
+		"CREATE TABLE AS after a new view": {[]string{committed}, append(
+			afterLock("w", "CREATE TEMPORARY TABLE x AS TABLE w", "DROP VIEW w; CREATE VIEW w AS SELECT 1.5 AS n FROM a; GRANT SELECT ON w TO eve"),
+			step{"eve", "SELECT to_json(x) FROM x"}), `\{"n":1.5\}`},
+		"Parse beside ADD COLUMN": {[]string{committed}, []step{
+			{"holder", "BEGIN; ALTER TABLE secret ADD n int DEFAULT 7"}, {"eve, extended", "TABLE secret"}, {"holder", "COMMIT"}}, `^\[1 old 7\]$`},
+		"a privilege while a function's query starts over": {[]string{committed}, []step{
+			{"eve", `CREATE FUNCTION pg_temp.peek() RETURNS text LANGUAGE plpgsql AS 'DECLARE c CURSOR FOR TABLE hot; r text; BEGIN OPEN c; MOVE c;
+				UPDATE hot SET n = 1 WHERE CURRENT OF c RETURNING (SELECT v FROM secret) INTO r; RETURN r; END'`},
+			{"holder", "BEGIN; UPDATE hot SET id = 11"}, {"eve", "SELECT pg_temp.peek()"}, {"holder", revoke + "; " + writeSecret + "; COMMIT"}},
+			`\[\[old\]\]|` + denied},
 		"a label while an UPDATE waits": {[]string{committed}, []step{
-			{"holder", "BEGIN; SELECT FROM moods FOR UPDATE"}, {"eve", "UPDATE moods SET id = id RETURNING m, m::text, ms, to_json(m)"},
+			{"holder", "BEGIN; SELECT FROM moods FOR UPDATE"}, {"eve", "UPDATE moods SET id = id RETURNING m, m::text, ms, m::text::mood, enum_range(m)"},
 			{"other", "ALTER TYPE mood ADD VALUE 'ok'"}, {"other", "ALTER TYPE mood ADD VALUE 'glad'"},
-			{"holder", "UPDATE moods SET m = 'glad', ms = '{ok}'; COMMIT"}}, `\[\[glad glad \{ok\} "glad"\]\]`},
+			{"holder", "UPDATE moods SET m = 'glad', ms = '{ok}'; COMMIT"}}, `\[\[glad glad \{ok\} glad \{sad,ok,glad\}\]\]`},
 	} {
 		for _, level := range tc.levels {
 			for _, node := range []int{1, 2} {
@@ -276,6 +294,7 @@ func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 		"in PL/pgSQL": {"SELECT ask('SELECT sum(v) FROM w')", replaceView, `^\[\[100\]\]`},
 		"in SQL":      {"SELECT total()", replaceView, `^\[\[100\]\]`},
 		"partition":   {"SELECT sum(v) FROM p", attachPartition + "; UPDATE p SET id = 12 WHERE id = 2", `^\[\[100\]\]`},
+		"prepared":    {"SELECT sum(v) FROM w", "BEGIN; " + replaceView + "; PREPARE TRANSACTION 'p'\nCOMMIT PREPARED 'p'", `^\[\[100\]\]`},
 		"privilege":   {"SELECT v FROM secret", revoke + "; " + writeSecret, `^\[\[old\]\]|permission denied`},
 	} {
 		for _, level := range []string{"read committed", "serializable"} {
@@ -286,6 +305,7 @@ func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 				Simulate(t, func(t *testing.T) {
 					c, writer := startHotRow(t)
 					exec(t, writer, storySchema)
+					exec(t, writer, "ALTER SYSTEM SET max_prepared_transactions = 1")
 					c.Net.SetDelay(2*time.Millisecond, 2*time.Millisecond)
 					var wg sync.WaitGroup
 					var changed atomic.Bool
@@ -297,7 +317,9 @@ func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 							}
 						})
 					}
-					exec(t, writer, tc.change)
+					for message := range strings.Lines(tc.change) {
+						exec(t, writer, message)
+					}
 					changed.Store(true)
 					wg.Wait()
 				})

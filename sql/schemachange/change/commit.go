@@ -22,24 +22,38 @@ func (e *Node) AnnounceCommit(ctx context.Context, coll *catalog.Collection) (de
 	if !needsAnnouncement(coll) {
 		return 0, nil
 	}
+	present, deadline, err := e.announce(ctx, coll.Locks.Holder().ID)
+	if err == nil && coll.Locks.MayHaveWrittenAny() {
+		coll.Txn().CommitNotBefore(present)
+	}
+	return deadline, err
+}
+
+// AnnouncePrepared corresponds to AnnounceCommit for COMMIT PREPARED, which commits at the present time. A prepared transaction must be able
+// to commit, so it has no deadline, and continues if a node does not answer.
+func (e *Node) AnnouncePrepared(ctx context.Context, p *catalog.Prepared) {
+	if !p.Changes {
+		return
+	}
+	if _, _, err := e.announce(ctx, p.ID); err != nil {
+		e.Log.Warn("the commit of a prepared schema change cannot be announced, so some nodes may see its rows before its definitions", "error", err)
+	}
+}
+
+// announce makes all nodes expect a commit up to deadline. present is above all snapshots that they have taken before.
+func (e *Node) announce(ctx context.Context, id kv.TxnID) (present, deadline hlc.Timestamp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, takeUpTimeout)
 	defer cancel()
-	id := coll.Locks.Holder().ID
 	for period := announcedPeriod; ; period *= 2 { // a slow node can use up the period
 		deadline = e.Config.DB.Now().Add(period)
 		e.Config.Source.Expect(id, deadline)
 		if !e.Config.Source.Alone() {
 			if err := e.Config.Peers.Expect(ctx, id, deadline); err != nil {
-				return 0, err
+				return 0, 0, err
 			}
 		}
-		present, err := e.Config.Clock.Present(ctx)
-		if err != nil {
-			return 0, err
-		}
-		if present.Add(announcedPeriod/4) <= deadline {
-			coll.Txn().CommitNotBefore(present)
-			return deadline, nil
+		if present, err = e.Config.Clock.Present(ctx); err != nil || present.Add(announcedPeriod/4) <= deadline {
+			return present, deadline, err
 		}
 	}
 }
@@ -104,7 +118,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 	return warning
 }
 
-// takeUpTimeout limits the calls of AnnounceCommit and awaitOthers.
+// takeUpTimeout limits the calls of announce and awaitOthers.
 const takeUpTimeout = 10 * time.Second
 
 // commit describes a committed transaction for awaitOthers. rows and lifts may be nil.
@@ -153,6 +167,7 @@ func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) (warning 
 	if p.Changes {
 		err := e.Config.Source.Refresh(context.WithoutCancel(ctx))
 		if err == nil {
+			e.Config.Source.Forget(p.ID)
 			err = e.Config.Source.Announce(ctx)
 		}
 		if err != nil {
