@@ -98,11 +98,12 @@ const (
 	RetryLate                            // the commit would be later than its deadline
 	RetryRowMoved                        // the row of a cursor has got a key that the snapshot lacks; only coordinators use this reason
 	RetryLateCommit                      // a prepared transaction has committed below the snapshot; only coordinators use this reason
+	RetryPlanOutdated                    // a query needs a new snapshot, but its plan is older than a schema change; only sessions use this reason
 )
 
 // String describes the reason in words.
 func (r RetryReason) String() string {
-	return [...]string{"a concurrent write changed what was read", "a newer version exists", "a read was uncertain", "a lock was lost", "the commit timestamp was pushed", "the commit came too late", "a row has moved to another key", "a prepared transaction has committed below the snapshot"}[r]
+	return [...]string{"a concurrent write changed what was read", "a newer version exists", "a read was uncertain", "a lock was lost", "the commit timestamp was pushed", "the commit came too late", "a row has moved to another key", "a prepared transaction has committed below the snapshot", "a schema change has outdated a plan"}[r]
 }
 
 // RetryError means that the transaction cannot continue at its timestamps. It may restart at or above RetryTS, with the same id

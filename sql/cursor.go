@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -51,6 +52,8 @@ type cursor struct {
 	active bool
 	// looped means that a PL/pgSQL loop reads the cursor. The loop can continue after the end of the transaction.
 	looped bool
+	// unstarted is the plan of a statement that writes, until the first FETCH runs it. Otherwise it is nil.
+	unstarted *query.Plan
 	// run is the execution of the query, or nil if it has already ended.
 	run *exec.Cursor
 	// opener is the frame in which the cursor was opened. Only its role and limits are used.
@@ -315,6 +318,19 @@ func (c *cursor) enter() (leave func()) {
 	return func() { c.active = false }
 }
 
+// checkPlan returns an error if the cursor is about to start a statement that writes, with an outdated plan. Such a statement takes its
+// snapshot at the first FETCH, so it could otherwise outlive a REVOKE.
+func (c *cursor) checkPlan() error {
+	if c.unstarted == nil {
+		return nil
+	}
+	if fits, err := c.portals.planner.FitsSnapshot(c.unstarted); !fits {
+		return cmp.Or(err, error(&kv.RetryError{Reason: kv.RetryPlanOutdated}))
+	}
+	c.unstarted = nil
+	return nil
+}
+
 // keep reads and locks the remaining rows, so that the cursor can outlive its transaction.
 func (c *cursor) keep() error {
 	if !c.active {
@@ -341,6 +357,9 @@ func (c *cursor) readRest() error {
 func (c *cursor) move(st *ast.Fetch, emit func(types.Row) error) error {
 	if c.active {
 		return sqlstate.New(sqlstate.ObjectInUse, "the cursor is being read")
+	}
+	if err := c.checkPlan(); err != nil {
+		return err
 	}
 	defer c.enter()()
 	count := st.Count

@@ -297,6 +297,9 @@ func (s *Session) executeCursor(p *portal, rowsMax int64) error {
 	}
 	s.portals.startBound(p)
 	s.state.Txn.Reading = false
+	if err := p.cursor.checkPlan(); err != nil {
+		return err
+	}
 	defer p.cursor.enter()()
 	sent := int64(0)
 	err := p.cursor.forward(rowsMax, func(r types.Row) error {

@@ -131,7 +131,7 @@ func (all *preparedStatements) prepareText(name, text string, paramTypes []uint3
 		ps.declared = append(ps.declared, t)
 	}
 	if ps.stmt != nil && bind.Handles(ps.stmt.AST) {
-		if err := all.describeUnlocked(ps, b); err != nil {
+		if err := all.describeAfterLockWait(ps, b); err != nil {
 			return err
 		}
 	} else if ps.stmt != nil && ps.stmt.Params > 0 {
@@ -398,15 +398,15 @@ func (all *preparedStatements) describe(ps *preparedStatement) error {
 	return err
 }
 
-// describeUnlocked is like describe, but first waits while another transaction locks a table of the statement exclusively. That transaction
-// may add a column. The execution would wait for it anyway, and then fail because the client has got the old columns.
-func (all *preparedStatements) describeUnlocked(ps *preparedStatement, b *block) error {
+// describeAfterLockWait is like describe, but first waits while another transaction locks a table of the statement exclusively. That transaction
+// may change the columns. The execution would wait for it anyway, but with the old types for its parameters and its result.
+func (all *preparedStatements) describeAfterLockWait(ps *preparedStatement, b *block) error {
 	for s := all.state; ; ps.compiled = nil {
 		if err := all.describe(ps); err != nil {
 			return err
 		}
 		locked := lockedTable(ps.compiled.Plan, &s.Catalog().Locks)
-		if locked == nil || ps.described == nil || s.Txn.AsOf != 0 || query.AsOfQuery(ps.stmt.AST) != nil {
+		if locked == nil || len(ps.described)+len(ps.compiled.Params) == 0 || s.Txn.AsOf != 0 || query.AsOfQuery(ps.stmt.AST) != nil {
 			return nil
 		}
 		b.enterImplicit(ps.stmt.AST)

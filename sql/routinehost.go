@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -176,22 +177,19 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 	}
 	t, attempts := &h.state.Txn, 0
 	err := h.retrier.statement(retryPolicy{newSnapshot: true, undoes: session.MayWrite(p.Physical()), nested: true}, func(bool) error {
-		if t.Attempt.HasSnapshot != p.Physical() {
+		if t.Attempt.SnapshotTakenFor != p.Physical() {
 			t.KV.StepStatement()
 		}
-		t.Attempt.HasSnapshot = nil
+		t.Attempt.SnapshotTakenFor = nil
 		if attempts++; attempts > 1 {
-			if err := h.state.CoverSnapshot(); err != nil {
-				return err
-			}
-			if h.portals.planner.IsOutdated(p.(*query.Plan)) {
-				return errOutdated
+			if fits, err := h.portals.planner.FitsSnapshot(p.(*query.Plan)); !fits {
+				return cmp.Or(err, errOutdated)
 			}
 		}
 		return run()
 	})
 	if err == errOutdated { // only a new call of the function can plan the query again, so the caller must start over
-		return &kv.RetryError{Reason: kv.RetryUncertain}
+		return &kv.RetryError{Reason: kv.RetryPlanOutdated}
 	}
 	return err
 }
@@ -252,6 +250,9 @@ func (h routineCursors) OpenCursor(n *routine.NewCursor) routine.Cursor {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)
 	cur.allowCurrentOf(c.Plan, n.Locks)
 	cur.noScroll, cur.looped = n.NoScroll, n.Loop
+	if c.Plan.Writes() || c.Plan.Ruled {
+		cur.unstarted = c
+	}
 	p := &portal{name: n.Name, open: true, text: n.Text, columns: c.Columns, cursor: cur, savepoints: len(h.state.Txn.Savepoints)}
 	h.named[n.Name] = p
 	return routineCursor{h.portals, p}

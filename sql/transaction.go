@@ -144,9 +144,9 @@ func (b *block) commit() error {
 	var err error
 	switch {
 	case b.notifications.Sends():
-		err = b.notifications.Commit(b.state.Ctx, t, b.commitDeadline)
+		err = b.notifications.Commit(b.state.Ctx, t, b.prepareAttempt)
 	case wrote:
-		err = b.endLeased(t, b.commitDeadline, func() error { return t.Commit(b.state.Ctx) })
+		err = b.endLeased(t, b.prepareAttempt, func() error { return t.Commit(b.state.Ctx) })
 	default:
 		err = t.Commit(b.state.Ctx)
 	}
@@ -497,25 +497,25 @@ func (b *block) prepareCommit() (err error) {
 	return nil
 }
 
-// commitDeadline prepares one attempt to commit. It returns the last timestamp at which the transaction may commit, or 0 if there is no limit.
-func (b *block) commitDeadline() (hlc.Timestamp, error) {
-	announced, err := b.srv.cfg.Schema.AnnounceCommit(b.state.Ctx, b.state.Txn.Catalog)
+// prepareAttempt prepares one attempt to commit. It returns the last timestamp at which the transaction may commit, or 0 if there is no limit.
+func (b *block) prepareAttempt() (hlc.Timestamp, error) {
+	expected, err := b.srv.cfg.Schema.ExpectCommit(b.state.Ctx, b.state.Txn.Catalog)
 	if err != nil {
 		return 0, err
 	}
 	leased, err := b.state.AwaitCatalogLease()
-	if announced != 0 && leased != 0 {
-		return min(announced, leased), err
+	if expected != 0 && leased != 0 {
+		return min(expected, leased), err
 	}
-	return cmp.Or(announced, leased), err
+	return cmp.Or(expected, leased), err
 }
 
 // endLeased commits or prepares a transaction while the node has a catalog lease. After the lease ends, other nodes may change
 // the tables. If this process was suspended before this point, it must not write with outdated versions of the tables.
-// awaitLease returns the deadline for each attempt.
-func (b *block) endLeased(t *txn.Txn, awaitLease func() (hlc.Timestamp, error), end func() error) error {
+// prepare runs before each attempt, and returns its deadline.
+func (b *block) endLeased(t *txn.Txn, prepare func() (hlc.Timestamp, error), end func() error) error {
 	for attempt := 0; ; attempt++ {
-		deadline, err := awaitLease()
+		deadline, err := prepare()
 		if err != nil {
 			return err
 		}

@@ -232,7 +232,7 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
 	if commit {
-		b.srv.cfg.Schema.AnnouncePrepared(b.state.Ctx, row)
+		b.srv.cfg.Schema.ExpectPrepared(b.state.Ctx, row)
 	}
 	defer b.state.NoteWrite()
 	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced

@@ -34,8 +34,8 @@ type snapshotState struct {
 	certainty certainty
 	// stale is true if the snapshot was deliberately taken in the past, so that the nearest replica can serve it (StepStale).
 	stale bool
-	// kept is the result of Txn.SnapshotIsKept.
-	kept bool
+	// shared is the result of Txn.TimestampWasShared.
+	shared bool
 	// mem is the arena for the keys in this snapshot's read set. A SERIALIZABLE transaction uses Txn.mem instead, because it needs its read
 	// set until the commit.
 	mem arena

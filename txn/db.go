@@ -259,7 +259,7 @@ func Retryable(err error) bool {
 // a retry is possible only if each statement has its own snapshot, as at READ COMMITTED.
 func NeedsNewSnapshot(err error) bool {
 	r, ok := errors.AsType[*kv.RetryError](err)
-	return ok && (r.Reason == kv.RetryUncertain || r.Reason == kv.RetryRowMoved)
+	return ok && (r.Reason == kv.RetryUncertain || r.Reason == kv.RetryRowMoved || r.Reason == kv.RetryPlanOutdated)
 }
 
 // backoff waits before the next attempt. The first attempts do not wait, and later ones wait longer and longer.

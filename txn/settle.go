@@ -40,7 +40,7 @@ const (
 // renew resets the state for a new snapshot. One request survives the reset: that the next read must first wait until the snapshot's
 // uncertainty interval has passed.
 func (s *snapshotState) renew(b binding) {
-	if s.binding, s.stale, s.kept = b, false, false; s.certainty == laterExcluded {
+	if s.binding, s.stale, s.shared = b, false, false; s.certainty == laterExcluded {
 		s.certainty = open
 	}
 }
@@ -80,8 +80,8 @@ func (t *Txn) KeepsSnapshot() bool {
 	return t.snapshot.binding == fixed && t.meta.Isolation == kv.RepeatableRead
 }
 
-// SnapshotIsKept reports whether a caller has kept the snapshot for later use (ForTimestamp), as a suspended query does.
-func (t *Txn) SnapshotIsKept() bool { return t.snapshot.kept }
+// TimestampWasShared reports whether a caller has stored the timestamp of the snapshot for later use (ForTimestamp), as a suspended query does.
+func (t *Txn) TimestampWasShared() bool { return t.snapshot.shared }
 
 // Purpose tells Txn.Settle why the caller needs a snapshot without clock uncertainty. It determines how much Settle waits for, and when.
 type Purpose uint8
@@ -129,7 +129,7 @@ func (t *Txn) Settle(ctx context.Context, why Purpose) (err error) {
 		}
 	case why == ForTimestamp:
 		if err = t.settleActive(ctx); err == nil {
-			s.binding, s.kept = fixed, true
+			s.binding, s.shared = fixed, true
 		}
 	case (s.certainty != laterExcluded || t.movedAboveExclusion()) && !s.stale && t.meta.Isolation != kv.ReadCommitted && t.opts.AsOf.IsZero():
 		if err = t.excludeLaterCommits(ctx); err == nil {

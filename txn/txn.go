@@ -225,7 +225,7 @@ func (t *Txn) reset() {
 	t.stored.reset()
 	t.mem.reset()
 	t.snapshot.mem.reset()
-	t.snapshot.binding, t.snapshot.certainty, t.snapshot.stale, t.snapshot.kept = provisional, open, false, false
+	t.snapshot.binding, t.snapshot.certainty, t.snapshot.stale, t.snapshot.shared = provisional, open, false, false
 	t.entry, t.locks.requested = registryEntry{}, false
 	t.endMarks()
 	t.writes, t.late = 0, lateCommits{}

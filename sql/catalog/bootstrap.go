@@ -67,9 +67,12 @@ var emptyImage = NewSnapshot()
 func (EmptySource) Snapshot() *Snapshot           { return emptyImage }
 func (EmptySource) Generation() uint64            { return 0 }
 func (EmptySource) Refresh(context.Context) error { return nil }
-func (EmptySource) Virtual() VirtualSchemas       { return noVirtual{} }
-func (EmptySource) Epoch() uint64                 { return 0 }
-func (EmptySource) Uncommitted() *Uncommitted     { return new(Uncommitted) }
+
+// RefreshIfBehind implements Source.
+func (EmptySource) RefreshIfBehind(context.Context) error { return nil }
+func (EmptySource) Virtual() VirtualSchemas               { return noVirtual{} }
+func (EmptySource) Epoch() uint64                         { return 0 }
+func (EmptySource) Uncommitted() *Uncommitted             { return new(Uncommitted) }
 
 type noVirtual struct{}
 

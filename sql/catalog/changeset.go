@@ -8,6 +8,8 @@ type ChangeSet struct {
 	c *Collection
 	// before has the version of each object before its first change in the set. It is nil for a new object.
 	before map[ID]Descriptor
+	// Resolved receives the relations that the transaction finds by their names meanwhile, unless it is nil.
+	Resolved map[ID]bool
 }
 
 // WatchChanges returns an empty set, to which c adds its changes. The caller must call Close.
@@ -21,6 +23,9 @@ func WatchChanges(c *Collection) *ChangeSet {
 func (s *ChangeSet) Close() {
 	s.c.changeSets = slices.DeleteFunc(s.c.changeSets, func(o *ChangeSet) bool { return o == s })
 }
+
+// Empty reports whether the set has no changes.
+func (s *ChangeSet) Empty() bool { return len(s.before) == 0 }
 
 // add records a change of an object. old is the version that it replaces.
 func (s *ChangeSet) add(id ID, old Descriptor) {

@@ -112,6 +112,8 @@ func (m *memSource) Snapshot() *Snapshot     { return m.snapshot }
 func (m *memSource) Generation() uint64      { return m.generation }
 func (m *memSource) Virtual() VirtualSchemas { return noVirtual{} }
 
+func (m *memSource) RefreshIfBehind(ctx context.Context) error { return m.Refresh(ctx) }
+
 func (m *memSource) Refresh(ctx context.Context) error {
 	now, gone, err := UpdateSnapshot(ctx, m.s.begin(), m.snapshot, nil)
 	if err == nil {

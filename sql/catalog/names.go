@@ -291,10 +291,16 @@ func (c *Collection) LookupRelation(ctx context.Context, name Name) (Relation, e
 		}
 		return nil, nil
 	}
-	if rel, ok := c.ByID(t.id).(Relation); ok {
-		return rel, nil
+	rel, ok := c.ByID(t.id).(Relation)
+	if !ok {
+		return nil, nil // the name belongs to a type
 	}
-	return nil, nil // the name belongs to a type
+	for _, s := range c.changeSets {
+		if s.Resolved != nil {
+			s.Resolved[t.id] = true
+		}
+	}
+	return rel, nil
 }
 
 // ResolveRelation is like LookupRelation, but returns 42P01 if there is none.

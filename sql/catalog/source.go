@@ -10,6 +10,8 @@ type Source interface {
 	Generation() uint64
 	// Refresh updates the snapshot so that it contains everything that was committed before the call.
 	Refresh(ctx context.Context) error
+	// RefreshIfBehind is like Refresh, but reads nothing if the snapshot is known to have all changes.
+	RefreshIfBehind(ctx context.Context) error
 	// Virtual returns the virtual relations.
 	Virtual() VirtualSchemas
 	// Epoch counts the node's catalog leases. A transaction must not commit if the count has changed since its start.

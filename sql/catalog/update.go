@@ -250,11 +250,11 @@ func ApplyChanges(s *Snapshot, changes []Change) (now *Snapshot, superseded []*T
 	return now, append(superseded, e.replacedUsers(s)...), nil
 }
 
-// linkEnumVersions lets the users of an enum type find the labels of its next version. It ignores all other objects.
+// linkEnumVersions links a replaced enum type to its successor, so that running statements find the new labels. It ignores other objects.
 func linkEnumVersions(was, is Descriptor) {
 	old, wasType := was.(*Type)
 	next, isType := is.(*Type)
 	if wasType && isType && next.Version > old.Version && old.SQLType().IsEnum() {
-		old.SQLType().Succeed(next.SQLType())
+		old.SQLType().SetSuccessor(next.SQLType())
 	}
 }

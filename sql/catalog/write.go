@@ -55,6 +55,12 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 			return nil, err
 		}
 	}
+	if _, isRelation := d.(Relation); !isRelation && !private {
+		// A holder of a shared lock leaves the version as it is, but may have created a dependent object, such as a table in a schema.
+		if err := c.src.RefreshIfBehind(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if u, ok := c.src.Snapshot().ByID(id).(*Unreadable); ok {
 		return u, nil // its names are known
 	}

@@ -62,14 +62,14 @@ func (m *Metrics) Latencies(f func(kind string, durations *histogram.Durations))
 
 // These conflicts have no kv.RetryReason.
 const (
-	retryDeadlock = kv.RetryLateCommit + 1 + iota
+	retryDeadlock = kv.RetryPlanOutdated + 1 + iota
 	retryAborted
 )
 
 var retryReasons = [...]string{
 	kv.RetrySerializable: "read_changed", kv.RetryWriteTooOld: "write_conflict", kv.RetryUncertain: "uncertain",
 	kv.RetryLockLost: "lock_lost", kv.RetryPushed: "pushed", kv.RetryLate: "late", kv.RetryRowMoved: "row_moved",
-	kv.RetryLateCommit: "late_commit", retryDeadlock: "deadlock", retryAborted: "aborted",
+	kv.RetryLateCommit: "late_commit", kv.RetryPlanOutdated: "plan_outdated", retryDeadlock: "deadlock", retryAborted: "aborted",
 }
 
 // retried counts that a statement or transaction is repeated because of a conflict.

@@ -162,46 +162,46 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 		if len(ex.state.Active) > 0 {
 			ex.state.Txn.KV.FixSnapshot()
 		}
-		ok, err := ex.lockAndTakeSnapshot(c, late)
-		switch {
-		case err != nil:
-			return nil, err
-		case ok && (attempt >= outdatedMax || !ex.planner.IsOutdated(c)):
-			return c, nil
-		case attempt == RetriesMax:
+		if ok, err := ex.lockAndTakeSnapshot(c, late, attempt); ok || err != nil {
+			return c, err
+		}
+		if attempt == RetriesMax {
 			return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 		}
 	}
 }
 
-// outdatedMax limits how often a statement is planned again after changes that have not replaced its tables. Some plans depend on the whole
-// catalog, so a stream of unrelated changes could starve them.
-const outdatedMax = 8
+// snapshotsMax is the number of attempts in which a query takes a new snapshot after it has been planned. A stream of schema changes can
+// outdate each of these plans. So later attempts keep the last snapshot unless they wait for a lock. Their plans are then newer than the snapshot,
+// and need no check.
+const snapshotsMax = 8
 
-// lockAndTakeSnapshot registers the transaction as a user of a plan's tables, and takes the snapshot. ok is false if a schema change has
-// replaced one of the tables.
-func (ex *Executor) lockAndTakeSnapshot(c *Plan, late bool) (ok bool, err error) {
+// lockAndTakeSnapshot registers the transaction as a user of a plan's tables, and takes the snapshot. ok is false if the plan is outdated.
+// attempt is the number of earlier plans.
+func (ex *Executor) lockAndTakeSnapshot(c *Plan, late bool, attempt int) (ok bool, err error) {
 	s, uses := ex.state, c.Plan.Uses
 	if late && c.Plan.EarlyUses != nil {
 		uses = c.Plan.EarlyUses
 	}
-	if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
-		return false, err
-	}
-	waited := s.Txn.Catalog.Locks.Waited()
-	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, uses, c.Plan.Tables); !ok || err != nil {
-		return false, err
-	}
-	// As in PostgreSQL, READ COMMITTED sees what the holder of a table lock has committed. The other levels keep the earlier snapshot.
-	if s.Txn.Catalog.Locks.Waited() != waited && s.Txn.SnapshotMoves() {
+	if attempt < snapshotsMax {
 		if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
 			return false, err
 		}
 	}
-	if c.Plan.UsesSnapshot() {
-		err = s.CoverSnapshot()
+	waits := s.Txn.Catalog.Locks.Waited()
+	current, err := s.Txn.Catalog.UseAs(s.Ctx, uses, c.Plan.Tables)
+	waited := s.Txn.Catalog.Locks.Waited() != waits
+	if err != nil || attempt >= snapshotsMax && !waited {
+		return current, err
 	}
-	return true, err
+	// As in PostgreSQL, READ COMMITTED sees what the holder of a table lock has committed. The other levels keep the earlier snapshot.
+	if waited && s.Txn.SnapshotMoves() {
+		if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+			return false, err
+		}
+	}
+	fits, err := ex.planner.FitsSnapshot(c)
+	return current && fits, err
 }
 
 // newContext returns the context for one execution in the open transaction.

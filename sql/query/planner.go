@@ -140,6 +140,15 @@ func (pl *Planner) IsOutdated(c *Plan) bool {
 	return now.TablesValidFrom(pl.state.Database) != c.plannedFrom && !c.reads.ValidIn(now)
 }
 
+// FitsSnapshot reports whether a plan has the definitions and privileges of all transactions whose rows the active snapshot can see.
+func (pl *Planner) FitsSnapshot(c *Plan) (bool, error) {
+	if !c.Plan.UsesSnapshot() {
+		return !pl.IsOutdated(c), nil
+	}
+	err := pl.state.CoverSnapshot()
+	return err == nil && !pl.IsOutdated(c), err
+}
+
 // unaffected reports whether the objects and statistics that a plan uses are unchanged. It compares them once after each change of others.
 func (pl *Planner) unaffected(c *Plan) bool {
 	source, cache := pl.state.Node.Catalog, pl.node.Stats

@@ -110,28 +110,30 @@ func (h RoutinePlanner) Choose(p routine.Plan, values []types.Datum, st ast.Stat
 func (h RoutinePlanner) PlanKey() string { return h.planner.pathKey() }
 
 // Use implements routine.Planner.
-func (h RoutinePlanner) Use(p routine.Plan) (ok bool, err error) {
+func (h RoutinePlanner) Use(p routine.Plan, attempt int) (ok bool, err error) {
 	if h.state.Stable && slices.ContainsFunc(p.Physical().Tables, func(t *catalog.Table) bool { return h.atSnapshot(t) != t }) {
 		return false, nil // the plan was made for a later snapshot
 	}
-	s, attempt := h.state, &h.state.Txn.Attempt
-	attempt.HasSnapshot = nil
-	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, p.Physical().Uses, p.Physical().Tables); !ok || err != nil {
+	s := h.state
+	s.Txn.Attempt.SnapshotTakenFor = nil
+	waits := s.Txn.Catalog.Locks.Waited()
+	if ok, err = s.Txn.Catalog.UseAs(s.Ctx, p.Physical().Uses, p.Physical().Tables); err != nil {
 		return false, err
 	}
-	// The plan must not be older than the snapshot of the query. Only here can it still be replaced, so take that snapshot now.
-	stepped := !s.Stable && s.Txn.SnapshotMoves() && s.Txn.KV.StepStatement()
-	if err := s.CoverSnapshot(); err != nil {
-		return false, err
+	ownSnapshot := !s.Stable && s.Txn.SnapshotMoves()
+	if attempt < snapshotsMax || s.Txn.Catalog.Locks.Waited() != waits {
+		// The plan must not be older than the snapshot of the query. Only here can it still be replaced, so take that snapshot now.
+		if ownSnapshot {
+			s.Txn.KV.StepStatement()
+		}
+		if fits, err := h.planner.FitsSnapshot(p.(*Plan)); !fits {
+			return false, err
+		}
 	}
-	if attempt.Outdated < outdatedMax && h.planner.IsOutdated(p.(*Plan)) {
-		attempt.Outdated++
-		return false, nil
+	if ok && ownSnapshot {
+		s.Txn.Attempt.SnapshotTakenFor = p.Physical()
 	}
-	if attempt.Outdated = 0; stepped {
-		attempt.HasSnapshot = p.Physical()
-	}
-	return true, nil
+	return ok, nil
 }
 
 // CheckWritable implements routine.Planner.

@@ -403,8 +403,9 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) { // it may draw numbers
 		grace = outcomeGrace
 	}
+	// Do not send an outdated plan. The other node would use definitions that are newer than the snapshot.
 	r := reply{status: declined}
-	if !g.Planner.IsOutdated(st.Chosen) { // the other node would plan for definitions that are newer than the snapshot of the rows
+	if !g.Planner.IsOutdated(st.Chosen) {
 		r = g.exchange(at.node, req, grace)
 	}
 	defer func() {

@@ -28,18 +28,18 @@ func returnsRows(st ast.Statement) bool {
 	return *list != nil
 }
 
-// replansMax limits how often a statement is planned again because its tables have changed.
+// replansMax limits how often a statement is planned again because objects of its plan have changed.
 const replansMax = 50
 
-// usable calls plan, and registers the transaction as a user of the plan's tables. If one of them has been replaced, for example
-// during the wait for its lock, usable calls plan again.
+// usable calls plan, and registers the transaction as a user of the plan's tables. If the plan is outdated, for example
+// after the wait for a lock, usable calls plan again.
 func (x *interpreter) usable(plan func(again bool) (Plan, error)) (Plan, error) {
 	for attempt := range replansMax {
 		p, err := plan(attempt > 0)
 		if err != nil || len(p.Physical().Tables) == 0 {
 			return p, err
 		}
-		if ok, err := x.host.Use(p); ok || err != nil {
+		if ok, err := x.host.Use(p, attempt); ok || err != nil {
 			return p, err
 		}
 	}

@@ -92,8 +92,8 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 			}
 			continue
 		}
-		s, p, err := r.use(f, b, i, args)
-		for attempt := 0; p == nil && err == nil; attempt++ { // an object has changed since the statement was planned
+		s, p, err := r.use(f, b, i, args, 0)
+		for attempt := 1; p == nil && err == nil; attempt++ { // an object has changed since the statement was planned
 			if attempt == replansMax {
 				return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
 			}
@@ -104,7 +104,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 			if b, err = r.bodyOf(f, c); err != nil {
 				return nil, nil, err
 			}
-			s, p, err = r.use(f, b, i, args)
+			s, p, err = r.use(f, b, i, args, attempt)
 		}
 		if err != nil {
 			return nil, nil, err
@@ -120,7 +120,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 }
 
 // use plans a statement if necessary, chooses its plan for the arguments, and calls Host.Use. The plan is nil if it is outdated.
-func (r *Runner) use(f *catalog.Function, b *sqlBody, i int, args []types.Datum) (s *sqlStatement, p Plan, err error) {
+func (r *Runner) use(f *catalog.Function, b *sqlBody, i int, args []types.Datum, attempt int) (s *sqlStatement, p Plan, err error) {
 	if s = b.statements[i]; s == nil || !r.host.Fresh(s.plan) {
 		if s, err = r.planStatement(f, b, i); err != nil {
 			return nil, nil, err
@@ -142,7 +142,7 @@ func (r *Runner) use(f *catalog.Function, b *sqlBody, i int, args []types.Datum)
 			return nil, nil, err
 		}
 	}
-	if ok, err := r.host.Use(p); !ok || err != nil {
+	if ok, err := r.host.Use(p, attempt); !ok || err != nil {
 		return nil, nil, err
 	}
 	return s, p, nil

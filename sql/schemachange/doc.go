@@ -33,12 +33,14 @@
 //     (catalog.Locks.AsFirstRead).
 //
 // Changes of comments and privileges need only the lock on the descriptor. A statement that makes an object depend on
-// another one locks the descriptor of that one in shared mode (change/concurrent.go).
+// another one locks the descriptor of that one in shared mode (change/concurrent.go). A statement starts over if the previous holder of a
+// lock has changed an object that it names (change/recheck.go).
 //
 // # Round trips
 //
 // TestRoundTrips counts them from a node without leases. Each change ends with four: two for the commit, one to call the other nodes,
-// and one in which these read the versions. The call brings the new descriptors, and releases the schema locks.
+// and one in which these read the versions. The call brings the new descriptors, and releases the schema locks. A transaction
+// that also writes rows may need one more call before its commit (change.Node.ExpectCommit).
 //
 // CREATE TABLE first locks its schema, then its name while it takes its IDs, and then the name of each index. ADD COLUMN first needs six:
 //

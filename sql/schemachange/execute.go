@@ -44,18 +44,21 @@ func (e *Executor) Execute(ctx context.Context, s *change.Session, stmt ast.Stat
 		}
 		frozen = x.Catalog.Frozen()
 	}
-	start, changes := e.Config.Source.Snapshot(), catalog.WatchChanges(x.Catalog)
+	changes := catalog.WatchChanges(x.Catalog)
 	defer changes.Close()
-	if err := object.CheckIfNotExists(x, stmt); err != nil {
-		return err
-	}
-	if err := x.Execute(stmt); err != nil {
-		return err
-	}
-	if err := x.CheckChanges(changes); err != nil {
-		return err
-	}
-	if err := x.VerifyDependencies(start, changes); err != nil {
+	err := x.Attempt.Run(x, changes, func(start *catalog.Snapshot) error {
+		if err := object.CheckIfNotExists(x, stmt); err != nil {
+			return err
+		}
+		if err := x.Execute(stmt); err != nil {
+			return err
+		}
+		if err := x.CheckChanges(changes); err != nil {
+			return err
+		}
+		return x.VerifyDependencies(start, changes)
+	})
+	if err != nil {
 		return err
 	}
 	if err := object.RecordMembers(x, stmt, changes); err != nil {

@@ -107,16 +107,16 @@ type planCatalog struct{ s *State }
 // change can cause a 40001 that PostgreSQL does not return.
 func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp) (bool, error) {
 	s, attempt := c.s, c.s.Txn.Attempt
+	if s.Node.Catalog.ExpectsChange() {
+		awaited = s.Node.DB.Now() // the snapshot may move past that commit too
+	}
 	// The holder of a row lock may have changed the catalog, and this node may not know yet. Even a plan with one table needs the refresh,
 	// because the holder may have moved the row into a new child of that table.
-	if s.Node.Catalog.ExpectsChange() {
-		awaited = s.Node.DB.Now() // the snapshot may move past other commits too
-	}
 	if err := s.Node.Catalog.RefreshTo(ctx, awaited); err != nil {
 		return false, err
 	}
 	// A remote executor must assume the worst, because it does not know the tables of the transaction's earlier statements.
-	stillReads := attempt.HasCursors || s.Txn.KV.SnapshotIsKept() || s.Args.RemoteExecutor ||
+	stillReads := attempt.HasCursors || s.Txn.KV.TimestampWasShared() || s.Args.RemoteExecutor ||
 		slices.ContainsFunc(s.Active, func(p *plan.Physical) bool { return p.ReadsTables() || p.Writes() })
 	switch now := s.Node.Catalog.Snapshot(); {
 	case s.Txn.Catalog.Locks.MissRowsOf(now):

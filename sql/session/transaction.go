@@ -105,10 +105,8 @@ type Attempt struct {
 	HasCursors bool
 	// CatchUps is how often State.CatchUpAfterLock may still move the snapshot. It is zero unless the server repeats the statement.
 	CatchUps int
-	// HasSnapshot is the plan of a function's next query, if its snapshot was taken together with its table locks. Otherwise it is nil.
-	HasSnapshot *plan.Physical
-	// Outdated counts the successive plans for that query which schema changes have outdated.
-	Outdated int
+	// SnapshotTakenFor is the plan of a function's next query, if its snapshot was taken together with its table locks. Otherwise it is nil.
+	SnapshotTakenFor *plan.Physical
 }
 
 // TxnNumbers is what a transaction has told its client about the numbers of transactions.

@@ -74,7 +74,7 @@ type T struct {
 	Elem     *T    // element type; arrays, int2vector and oidvector only
 	// Labels of an enum type in ascending Order.
 	Labels []EnumLabel
-	// next points to the version that has replaced an enum type, if there is one (Succeed).
+	// next points to the version that has replaced an enum type, if there is one (SetSuccessor).
 	next *atomic.Pointer[T]
 	// Fields of a composite type, or of a record whose columns are known.
 	Fields []Field
@@ -432,9 +432,9 @@ func (t *T) Label(order int64) (EnumLabel, bool) {
 	return t.Labels[i], true
 }
 
-// Succeed records that next has replaced the enum type t. A running statement keeps t, but can still get rows with the labels of next, for
-// example after it has waited for a row. Succeed is safe for concurrent use.
-func (t *T) Succeed(next *T) { t.next.CompareAndSwap(nil, next) }
+// SetSuccessor records that next has replaced the enum type t. A running statement keeps t, but can still get rows with the labels of next, for
+// example after it has waited for a row. It is safe for concurrent use.
+func (t *T) SetSuccessor(next *T) { t.next.CompareAndSwap(nil, next) }
 
 // NewestLabels returns the labels of the newest version of an enum type.
 func (t *T) NewestLabels() []EnumLabel { return t.newest().Labels }

@@ -24,23 +24,37 @@ func (u *Runner) LockTables(st *ast.Lock) error {
 	if err != nil {
 		return err
 	}
-	l := &relationLocker{u: u, st: st, level: level, views: map[catalog.ID]bool{}}
 	for _, t := range st.Tables {
-		rel, err := u.State.Catalog().ResolveRelation(u.State.Ctx, bind.ObjectName(t.Name))
-		if err != nil {
-			return err
-		}
-		if !lockable(rel) {
-			return notLockable(rel)
-		}
-		if err := l.lock(rel, t.Only, u.State.UserID); err != nil {
+		if err := u.lockNamed(st, level, bind.ObjectName(t.Name), t.Only); err != nil {
 			return err
 		}
 	}
 	return u.State.CatchUpAfterLock(u.State.Ctx)
 }
 
-// relationLocker acquires the locks for one LOCK TABLE statement.
+// lockNamed locks the relation with a name. The previous holder of the lock may rename or change it, so lockNamed repeats its work until the
+// name still has the version that it has locked.
+func (u *Runner) lockNamed(st *ast.Lock, level change.Level, name catalog.Name, only bool) error {
+	var tried catalog.Relation
+	var failure error
+	for {
+		rel, err := u.State.Catalog().ResolveRelation(u.State.Ctx, name)
+		switch {
+		case err != nil:
+			return err
+		case !lockable(rel):
+			return notLockable(rel)
+		case tried != nil && rel.Head().ID == tried.Head().ID && rel.Head().Version == tried.Head().Version:
+			return failure
+		}
+		l := &relationLocker{u: u, st: st, level: level, views: map[catalog.ID]bool{}}
+		if tried, failure = rel, l.lock(rel, only, u.State.UserID); failure != nil && sqlstate.CodeOf(failure) != sqlstate.UndefinedTable {
+			return failure
+		}
+	}
+}
+
+// relationLocker acquires the locks for one relation of a LOCK TABLE statement.
 type relationLocker struct {
 	u     *Runner
 	st    *ast.Lock

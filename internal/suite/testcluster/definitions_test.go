@@ -140,8 +140,8 @@ func TestUpdateFindsRowInNewChild(t *testing.T) {
 
 // A step is a part of a story of two sessions. See tell.
 type step struct {
-	// by is "eve", "other" or "holder". "eve, extended" uses the extended protocol. "eve, bind" only binds a portal, which
-	// "eve, execute" runs.
+	// by is "eve", "other" or "holder". "eve, extended" uses the extended protocol, and "eve, with 007" also sends this parameter.
+	// "eve, bind" only binds a portal, which "eve, execute" runs.
 	by, text string
 }
 
@@ -182,6 +182,9 @@ func tell(t *testing.T, node int, level string, steps []step) (answer string) {
 			wg.Go(func() {
 				answer = exchange(t, eve, &pgproto3.Parse{Query: s.text}, &pgproto3.Bind{}, &pgproto3.Execute{})
 			})
+		case "eve, with 007":
+			bind := &pgproto3.Bind{Parameters: [][]byte{[]byte("007")}}
+			wg.Go(func() { answer = exchange(t, eve, &pgproto3.Parse{Query: s.text}, bind, &pgproto3.Execute{}) })
 		case "eve, bind":
 			wg.Wait()
 			answer = exchange(t, eve, &pgproto3.Parse{Query: s.text}, &pgproto3.Bind{DestinationPortal: "p"})
@@ -271,6 +274,11 @@ func TestPlanFitsSnapshot(t *testing.T) {
 				UPDATE hot SET n = 1 WHERE CURRENT OF c RETURNING (SELECT v FROM secret) INTO r; RETURN r; END'`},
 			{"holder", "BEGIN; UPDATE hot SET id = 11"}, {"eve", "SELECT pg_temp.peek()"}, {"holder", revoke + "; " + writeSecret + "; COMMIT"}},
 			`\[\[old\]\]|` + denied},
+		"a parameter beside a new type": {[]string{committed}, []step{
+			{"holder", "BEGIN; ALTER TABLE b ALTER v TYPE text"}, {"eve, with 007", "INSERT INTO b VALUES ($1)"}, {"holder", "COMMIT"}, {"eve", "TABLE b"}}, "007"},
+		"a privilege before the first FETCH of a write": {[]string{committed}, []step{
+			{"eve", "BEGIN; DO 'DECLARE c refcursor := ''c''; BEGIN OPEN c FOR DELETE FROM secret RETURNING v; END'"},
+			{"other", revoke + "; " + writeSecret}, {"eve", "FETCH c"}}, "could not serialize"},
 		"a label while an UPDATE waits": {[]string{committed}, []step{
 			{"holder", "BEGIN; SELECT FROM moods FOR UPDATE"}, {"eve", "UPDATE moods SET id = id RETURNING m, m::text, ms, m::text::mood, enum_range(m)"},
 			{"other", "ALTER TYPE mood ADD VALUE 'ok'"}, {"other", "ALTER TYPE mood ADD VALUE 'glad'"},
@@ -282,6 +290,47 @@ func TestPlanFitsSnapshot(t *testing.T) {
 					Simulate(t, func(t *testing.T) { require.Regexp(t, tc.want, tell(t, node, level, tc.steps)) })
 				})
 			}
+		}
+	}
+}
+
+// TestSchemaChangeAfterLockWait lets a schema change wait for a transaction that changes the same object. It must then behave as if it had
+// begun after that transaction, alone and as a later statement of a block.
+func TestSchemaChangeAfterLockWait(t *testing.T) {
+	const (
+		setUp = `GRANT CREATE ON SCHEMA public TO eve; GRANT CREATE ON DATABASE defaultdb TO eve; SET ROLE eve; CREATE TABLE t (id int PRIMARY KEY, v int);
+			CREATE TABLE parent (id int, v int); CREATE VIEW tv AS TABLE parent; CREATE SCHEMA s; CREATE TYPE e AS ENUM ('a'); RESET ROLE`
+		swap     = "ALTER TABLE t RENAME TO old; CREATE TABLE t (id int, v int); ALTER TABLE t OWNER TO eve"
+		takeOver = "LOCK t; ALTER TABLE t OWNER TO CURRENT_USER"
+		dropV    = "ALTER TABLE t DROP v"
+	)
+	for _, tc := range []struct{ holder, waiter, want string }{
+		{swap, "DROP TABLE t; SELECT to_regclass('old'), to_regclass('t') IS NULL", `\[old t\]`},
+		{swap, "ALTER TABLE t DROP v; SELECT count(v) FROM old", `\[0\]`},
+		{swap, "CREATE INDEX i ON t (v); SELECT tablename FROM pg_indexes WHERE indexname = 'i'", `\[t\]`},
+		{swap, "GRANT SELECT ON t TO readers; SELECT has_table_privilege('readers', 't', 'SELECT')", `\[t\]`},
+		{swap, "LOCK t; SELECT count(*) FROM pg_locks WHERE relation = 't'::regclass AND mode = 'AccessExclusiveLock'", `\[1\]`},
+		{"ALTER TABLE t RENAME TO kept", "DROP TABLE IF EXISTS t; SELECT to_regclass('kept')", `\[kept\]`},
+		{"DROP TABLE t; CREATE TABLE t (); ALTER TABLE t OWNER TO eve", "ALTER TABLE t ADD n int; SELECT count(n) FROM t", `\[0\]`},
+		{takeOver, "ALTER TABLE t INHERIT parent", "must be owner"},
+		{takeOver, "DROP TABLE t", "must be owner"},
+		{takeOver, "LOCK t; SELECT 1", "permission denied"},
+		{takeOver, "CREATE TABLE c (id int REFERENCES t)", "permission denied|could not serialize"},
+		{"ALTER VIEW tv OWNER TO CURRENT_USER", "CREATE OR REPLACE VIEW tv AS TABLE t", "must be owner"},
+		{"CREATE RULE r AS ON DELETE TO tv DO INSTEAD NOTHING",
+			"CREATE OR REPLACE VIEW tv AS TABLE t; SELECT count(*) FROM pg_rules WHERE tablename = 'tv'", `\[1\]`},
+		{dropV, "CREATE STATISTICS st ON id, v FROM t", "does not exist"},
+		{dropV, "CREATE POLICY p ON t USING (v > 0)", "does not exist"},
+		{dropV, "CREATE SEQUENCE q OWNED BY t.v", "does not exist"},
+		{"ALTER TABLE t ALTER v TYPE numeric", "CREATE TABLE c (LIKE t); SELECT pg_typeof((NULL::c).v)", "numeric"},
+		{"CREATE TABLE s.k ()", "DROP SCHEMA s", "other objects depend"},
+		{"CREATE TABLE k (e e)", "DROP TYPE e", "other objects depend"},
+	} {
+		for _, before := range []string{"SELECT", "BEGIN; SELECT"} {
+			t.Run(tc.waiter+"/"+before, func(t *testing.T) {
+				steps := []step{{"other", setUp}, {"eve", before}, {"holder", "BEGIN; " + tc.holder}, {"eve", tc.waiter}, {"holder", "COMMIT"}}
+				Simulate(t, func(t *testing.T) { require.Regexp(t, tc.want, tell(t, 2, "read committed", steps)) })
+			})
 		}
 	}
 }

@@ -20,8 +20,9 @@
 // the nodes get its definitions a moment later. A statement that began in between would read the new rows with the old definitions.
 //
 // So such a transaction first tells all nodes to Expect it, and then commits above all snapshots that they have taken so far
-// (change.Node.AnnounceCommit). While a node expects a commit, each new statement refreshes the catalog up to its own snapshot, and is planned
-// again if necessary (query.Planner.IsOutdated). The commit has a deadline, so a failed one needs no further message.
+// (change.Node.ExpectCommit). While a node expects a commit, each new statement refreshes the catalog up to its own snapshot, and is planned
+// again if necessary (query.Planner.FitsSnapshot). The commit has a deadline, so a failed one needs no further message. ExpectCommit and
+// ExpectPrepared list the exceptions.
 //
 // # The two-version rule
 //
@@ -46,7 +47,7 @@
 //   - There are no leases. Another node ends Config.Alone before it can read or write anything.
 //   - There are no prepared transactions. Open has found none, and a session calls EndSole before it prepares one.
 //   - All changes commit in this process. The snapshot has them if each commit that has begun has been published (Committing). After
-//     a commit that fails or overlaps another, RefreshIfBehind reads the changes once.
+//     a commit that fails or overlaps another, RefreshIfBehind reads the changes once. RefreshTo reads them while a commit is expected.
 //
 // A process that has lost this knowledge does not regain it. It works like any node of a cluster. So does a session with
 // spanlite.fast_paths = off (catalog.Caller).
@@ -131,9 +132,11 @@ type Config struct {
 
 // Source provides the committed catalog of a node.
 type Source struct {
-	cfg         Config
-	snapshot    atomic.Pointer[catalog.Snapshot]
-	generation  atomic.Uint64
+	cfg        Config
+	snapshot   atomic.Pointer[catalog.Snapshot]
+	generation atomic.Uint64
+	// adopted is the AsOf of the snapshot. It changes last, after generation and the superseded tables.
+	adopted     atomic.Uint64
 	uncommitted catalog.Uncommitted
 	// term is the node's lease.
 	term atomic.Pointer[term]
@@ -346,6 +349,7 @@ func (s *Source) adopt(next *catalog.Snapshot, superseded []*catalog.Table) {
 	if next.Changed(old) {
 		s.generation.Add(1)
 	}
+	s.adopted.Store(uint64(next.AsOf))
 	s.expected.remove(func(_ kv.TxnID, deadline hlc.Timestamp) bool { return deadline <= next.AsOf })
 }
 

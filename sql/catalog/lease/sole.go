@@ -74,10 +74,10 @@ func (s *Source) RefreshIfBehind(ctx context.Context) error {
 
 // RefreshTo is like RefreshIfBehind, but needs only the changes up to ts. So one read serves all callers that wait at the same time.
 func (s *Source) RefreshTo(ctx context.Context, ts hlc.Timestamp) error {
-	if s.snapshot.Load().AsOf >= ts {
+	if hlc.Timestamp(s.adopted.Load()) >= ts {
 		return nil
 	}
-	if s.Sole(ctx) && !s.ExpectsChange() { // the snapshot must reach the deadline of a failed commit
+	if s.Sole(ctx) && !s.ExpectsChange() { // only a real refresh advances AsOf, which ends the expectation of a failed commit
 		return s.RefreshIfBehind(ctx)
 	}
 	if err := s.take(ctx); err != nil {

@@ -11,40 +11,44 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
-// announcedPeriod is the time within which an announced transaction must commit. If the commit fails, all statements refresh the catalog for
-// this long.
-const announcedPeriod = 2 * time.Second
+const (
+	// expectedPeriod is the time within which an expected transaction must commit. If the commit fails, all statements refresh the catalog for
+	// this long.
+	expectedPeriod = 2 * time.Second
+	// commitTimeMin is the part of this period that must be left after all nodes have answered.
+	commitTimeMin = 500 * time.Millisecond
+)
 
-// AnnounceCommit keeps statements from reading the rows of a transaction with the definitions from before it. See "Changes with rows" in
+// ExpectCommit keeps statements from reading the rows of a transaction with the definitions from before it. See "Changes with rows" in
 // package lease. The session calls it before each attempt to commit. The result is the last timestamp at which the transaction may commit,
 // or 0 if there is no limit.
-func (e *Node) AnnounceCommit(ctx context.Context, coll *catalog.Collection) (deadline hlc.Timestamp, err error) {
-	if !needsAnnouncement(coll) {
+func (e *Node) ExpectCommit(ctx context.Context, coll *catalog.Collection) (deadline hlc.Timestamp, err error) {
+	if !mustBeExpected(coll) {
 		return 0, nil
 	}
-	present, deadline, err := e.announce(ctx, coll.Locks.Holder().ID)
+	present, deadline, err := e.expect(ctx, coll.Locks.Holder().ID)
 	if err == nil && coll.Locks.MayHaveWrittenAny() {
 		coll.Txn().CommitNotBefore(present)
 	}
 	return deadline, err
 }
 
-// AnnouncePrepared corresponds to AnnounceCommit for COMMIT PREPARED, which commits at the present time. A prepared transaction must be able
-// to commit, so it has no deadline, and continues if a node does not answer.
-func (e *Node) AnnouncePrepared(ctx context.Context, p *catalog.Prepared) {
+// ExpectPrepared corresponds to ExpectCommit for COMMIT PREPARED. A prepared transaction must be able to commit, so this is best effort.
+// It does not cover a commit that takes longer than expectedPeriod, a commit in the past, or a node that does not answer.
+func (e *Node) ExpectPrepared(ctx context.Context, p *catalog.Prepared) {
 	if !p.Changes {
 		return
 	}
-	if _, _, err := e.announce(ctx, p.ID); err != nil {
-		e.Log.Warn("the commit of a prepared schema change cannot be announced, so some nodes may see its rows before its definitions", "error", err)
+	if _, _, err := e.expect(ctx, p.ID); err != nil {
+		e.Log.Warn("some nodes were not told of the commit of a prepared schema change, so they may see its rows before its definitions", "error", err)
 	}
 }
 
-// announce makes all nodes expect a commit up to deadline. present is above all snapshots that they have taken before.
-func (e *Node) announce(ctx context.Context, id kv.TxnID) (present, deadline hlc.Timestamp, err error) {
+// expect makes all nodes expect a commit up to deadline. present is above all snapshots that they have taken before.
+func (e *Node) expect(ctx context.Context, id kv.TxnID) (present, deadline hlc.Timestamp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, takeUpTimeout)
 	defer cancel()
-	for period := announcedPeriod; ; period *= 2 { // a slow node can use up the period
+	for period := expectedPeriod; ; period *= 2 { // a slow node can use up the period
 		deadline = e.Config.DB.Now().Add(period)
 		e.Config.Source.Expect(id, deadline)
 		if !e.Config.Source.Alone() {
@@ -52,16 +56,18 @@ func (e *Node) announce(ctx context.Context, id kv.TxnID) (present, deadline hlc
 				return 0, 0, err
 			}
 		}
-		if present, err = e.Config.Clock.Present(ctx); err != nil || present.Add(announcedPeriod/4) <= deadline {
+		if present, err = e.Config.Clock.Present(ctx); err != nil || present.Add(commitTimeMin) <= deadline {
 			return present, deadline, err
 		}
 	}
 }
 
-// needsAnnouncement reports whether a plan from before the transaction could misread rows that it sees after the commit. No such plan uses a
-// new object, and none runs beside an exclusive lock on its table. A new label of an enum counts even without rows, because other
-// transactions can store it at once.
-func needsAnnouncement(coll *catalog.Collection) bool {
+// mustBeExpected reports whether a plan from before the transaction could misread rows that it sees after the commit. A change of an enum
+// counts even without rows, because other transactions can store a new label at once.
+//
+// A table with an exclusive lock does not count, because its readers wait. Nor does a new object, although it can hide another one in the search
+// path. PostgreSQL has the same race there, and most migrations thus need no further round trip.
+func mustBeExpected(coll *catalog.Collection) bool {
 	if !coll.HasChanges() || coll.Temps().OnlyPrivate() {
 		return false
 	}
@@ -118,7 +124,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 	return warning
 }
 
-// takeUpTimeout limits the calls of announce and awaitOthers.
+// takeUpTimeout limits the calls of expect and awaitOthers.
 const takeUpTimeout = 10 * time.Second
 
 // commit describes a committed transaction for awaitOthers. rows and lifts may be nil.

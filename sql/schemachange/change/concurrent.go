@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -57,7 +56,7 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 		ok, err = x.noNewDependents(start, reduced, changes)
 	}
 	if !ok && err == nil {
-		return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: x.Catalog.Txn().ReadTimestamp()}
+		return errConflict(x.Catalog.Txn())
 	}
 	return err
 }
@@ -142,7 +141,7 @@ func (x *Txn) LockFound(find func() ([]*catalog.Table, error)) ([]*catalog.Table
 		current := true
 		// The ascending order avoids deadlocks.
 		for _, t := range slices.SortedFunc(slices.Values(tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) }) {
-			now, err := x.Catalog.Mutable(x.Ctx, t.ID)
+			now, err := x.Attempt.Mutable(x, t.ID)
 			if err != nil {
 				return nil, err
 			}

@@ -183,6 +183,8 @@ type Session struct {
 	Emptied func(table catalog.ID)
 	// Definition prints a stored expression over a row of t, like pg_get_expr. It is nil in the background.
 	Definition func(t *catalog.Table, stored string) string
+	// attempt is shared by all transactions of the statement.
+	attempt Attempt
 }
 
 // Script is a script of an extension.
@@ -295,6 +297,7 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		x.direct = true
 		changes := catalog.WatchChanges(coll)
 		defer changes.Close()
+		changes.Resolved = x.Attempt.named
 		if err := fn(x); err != nil {
 			return err
 		}
@@ -309,6 +312,7 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		}
 		if coll.HasChanges() {
 			s.BeforeSeparateCommit()
+			x.Attempt.start = nil
 		}
 		return nil
 	})

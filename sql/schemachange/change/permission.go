@@ -18,6 +18,7 @@ import (
 // RequireOwner returns an error if the role does not have the rights of the owner.
 func (x *Txn) RequireOwner(d catalog.Descriptor) error {
 	x.MarkAuthorized()
+	x.Attempt.note(d)
 	if x.Owns(d.Head()) {
 		return nil
 	}
@@ -60,6 +61,7 @@ func (x *Txn) requireOf(role catalog.ID, d catalog.Descriptor, privilege uint32)
 		d, privilege = db, catalog.PrivTemporary // as in PostgreSQL
 	}
 	x.MarkAuthorized()
+	x.Attempt.note(d)
 	if have, _ := x.Catalog.Rights().Privileges(role, d); have&privilege == privilege {
 		return nil
 	}
@@ -347,7 +349,7 @@ func (x *Txn) Lock(id catalog.ID) (catalog.Descriptor, error) {
 	if e := x.Catalog.ExtensionOf(x.Ctx, id); e != nil && catalog.IsExtensionObject(id) {
 		return nil, x.ErrUnchangeable(e, e.Object(id))
 	}
-	d, err := x.Catalog.Mutable(x.Ctx, id)
+	d, err := x.Attempt.Mutable(x, id)
 	if err == nil && d == nil {
 		return nil, errNoObject(id)
 	}

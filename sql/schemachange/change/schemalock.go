@@ -42,7 +42,7 @@ func (x *Txn) ReferencedTable(id catalog.ID) (*catalog.Table, error) {
 // LockTable returns a copy of a table for modification and locks its descriptor. This excludes other schema changes on all nodes,
 // but not transactions that use the table. It is sufficient for changes that affect neither the layout of rows nor writes.
 func (x *Txn) LockTable(id catalog.ID) (*catalog.Table, error) {
-	d, err := x.Catalog.Mutable(x.Ctx, id)
+	d, err := x.Attempt.Mutable(x, id)
 	if err != nil {
 		return nil, err
 	}
@@ -105,6 +105,11 @@ func (x *Txn) SchemaLock(id catalog.ID, referenced ...catalog.ID) error {
 	if err := x.excludeAll(missing); err != nil {
 		return err
 	}
+	for _, r := range missing {
+		if err := x.Attempt.Recheck(x, r.Table); err != nil {
+			return err
+		}
+	}
 	return x.CatchUp(e.Config.DB.Now())
 }
 
@@ -126,7 +131,7 @@ func (x *Txn) lockRequest(id catalog.ID, level Level) (r lockRequest, excludes b
 // lockForChange locks and reads the descriptor of a request's table.
 func (x *Txn) lockForChange(r lockRequest) error {
 	defer x.Catalog.Locks.Want(r.Table, r.mode)()
-	if d, err := x.Catalog.Mutable(x.Ctx, r.Table); d == nil || err != nil {
+	if d, err := x.Attempt.Mutable(x, r.Table); d == nil || err != nil {
 		return cmp.Or(err, ErrNoTable(r.Table))
 	}
 	return nil

@@ -23,7 +23,8 @@ type Txn struct {
 	direct bool
 	mode   Mode
 	// Copies in other modes share the following fields.
-	Events *events
+	Events  *events
+	Attempt *Attempt
 	// authorized means that the privileges on the named objects have been checked.
 	authorized *bool
 }
@@ -56,7 +57,11 @@ type events struct {
 // NewTxn returns the transaction of a catalog for one statement. s is nil if the statement binds no expressions.
 func (e *Node) NewTxn(ctx context.Context, s *Session, coll *catalog.Collection) *Txn {
 	direct := !catalog.ControlOf(coll.Txn()).KeepsSnapshot()
-	return &Txn{Node: e, Session: s, Catalog: coll, Ctx: ctx, direct: direct, Events: new(events), authorized: new(bool)}
+	x := &Txn{Node: e, Session: s, Catalog: coll, Ctx: ctx, direct: direct, Events: new(events), Attempt: new(Attempt), authorized: new(bool)}
+	if s != nil {
+		x.Attempt = &s.attempt
+	}
+	return x
 }
 
 // WithMode returns the same transaction in another mode.

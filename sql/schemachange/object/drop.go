@@ -58,7 +58,7 @@ func Drop(x *change.Txn, stmt *ast.Drop) error {
 			*catalog.Publication, *catalog.Extension:
 			// Mutable waits for statements that are about to use the object. The objects that they create are then found as
 			// dependents.
-			if _, err := x.Catalog.Mutable(x.Ctx, obj.Head().ID); err != nil {
+			if _, err := x.Attempt.Mutable(x, obj.Head().ID); err != nil {
 				return err
 			}
 		}
@@ -223,7 +223,7 @@ func mutable(d *change.Dropper, obj catalog.Descriptor) (catalog.Descriptor, err
 	if _, ok := d.Txn.Catalog.ByID(obj.Head().ID).(*catalog.Sequence); ok {
 		return d.Txn.Mutable(obj.Head().ID)
 	}
-	return d.Txn.Catalog.Mutable(d.Txn.Ctx, obj.Head().ID)
+	return d.Txn.Attempt.Mutable(d.Txn, obj.Head().ID)
 }
 
 // remove removes a whole object.

@@ -35,8 +35,16 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 	if err := x.Require(src, catalog.PrivSelect); err != nil {
 		return nil, err
 	}
-	included := includedBy(l)
 	t, isTable := src.(*catalog.Table)
+	if isTable && !x.Catalog.OtherTemp(t) {
+		if err := x.Catalog.UseRelation(x.Ctx, t.ID, catalog.UseRead); err != nil {
+			return nil, err
+		}
+		if err := x.Attempt.Recheck(x, t.ID); err != nil {
+			return nil, err
+		}
+	}
+	included := includedBy(l)
 	var out []ast.TableElement
 	for _, c := range src.Cols() {
 		if c.Dropped || c.Hidden {

@@ -255,6 +255,9 @@ func ownedBy(x *change.Txn, seq *catalog.Sequence, opts []ast.Option) (catalog.C
 		if err != nil {
 			return catalog.ColumnRef{}, err
 		}
+		if err := x.Attempt.LockShared(x, rel.Head().ID); err != nil {
+			return catalog.ColumnRef{}, err
+		}
 		t, ok := rel.(*catalog.Table)
 		if !ok || t.Materialized() {
 			return catalog.ColumnRef{}, sqlstate.New(sqlstate.WrongObjectType, "sequence cannot be owned by relation %q", rel.Head().Name).

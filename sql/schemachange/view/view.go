@@ -67,7 +67,7 @@ func bindQuery(x *change.Txn, q ast.Statement, view, kept bool) (*boundQuery, er
 const rebindsMax = 50
 
 // bindAndLock binds the query of a new table, and takes the locks for reading its tables. So the columns of the result cannot change before the
-// query runs, except through a view (requireSameViews).
+// query runs, except through unlockedObjects.
 func bindAndLock(x *change.Txn, q *ast.Select, kept bool) (*boundQuery, error) {
 	for range rebindsMax {
 		bound, err := bindQuery(x, q, false, kept)
@@ -89,14 +89,29 @@ func bindAndLock(x *change.Txn, q *ast.Select, kept bool) (*boundQuery, error) {
 	return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
 }
 
-// requireSameViews returns an error if another transaction has dropped or renamed a view of the query. No lock prevents this, and a second
-// binding of the query may then have found a view with other columns.
-func (q *boundQuery) requireSameViews(x *change.Txn) error {
+// unlockedObjects returns the views, functions and types of the query. No lock keeps other transactions from replacing them.
+func (q *boundQuery) unlockedObjects(x *change.Txn) (objects []catalog.Descriptor) {
+	add := func(id catalog.ID) {
+		if d := x.Catalog.ByID(id); d != nil && id >= catalog.FirstUserID && catalog.Lockable(d) == nil {
+			objects = append(objects, d)
+		}
+	}
 	for _, r := range q.relations {
-		if v, ok := r.(*catalog.View); ok && v.ID >= catalog.FirstUserID && !x.Catalog.Locks.Alters(v.ID) {
-			if now := x.Catalog.ByID(v.ID); now == nil || now.Head().Name != v.Name || now.Head().Schema != v.Schema {
-				return &kv.RetryError{Reason: kv.RetrySerializable}
-			}
+		add(r.Head().ID)
+	}
+	for _, dep := range q.deps {
+		add(dep.ID)
+	}
+	return objects
+}
+
+// requireSameNames returns an error if one of the objects has been dropped or renamed. A second binding of their query may then have found
+// another object, and returned other columns.
+func requireSameNames(x *change.Txn, objects []catalog.Descriptor) error {
+	for _, d := range objects {
+		was := d.Head()
+		if is := x.Catalog.ByID(was.ID); is == nil || is.Head().Name != was.Name || is.Head().Schema != was.Schema {
+			return &kv.RetryError{Reason: kv.RetrySerializable}
 		}
 	}
 	return nil
@@ -304,6 +319,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err != nil {
 		return err
 	}
+	unlocked := bound.unlockedObjects(x)
 	if stmt.Materialized && bound.temporary {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 	}
@@ -367,7 +383,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err := x.Session.Fill(x.Ctx, t, insert, nil); err != nil {
 		return err
 	}
-	return bound.requireSameViews(x)
+	return requireSameNames(x, unlocked)
 }
 
 // usesParameters reports whether a bound query refers to parameters or variables of the caller. It then has another stored form

@@ -1,0 +1,112 @@
+package change
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
+
+// Attempt is the running attempt at a statement. The zero value belongs to background work, which resolves no names and needs no checks.
+//
+// A statement resolves a name, checks a privilege and binds its expressions before it locks the object. Meanwhile the holder of the lock can
+// rename the object, give it another owner, or drop a column. Without a check, DROP TABLE t would drop a table that is no longer called t.
+//
+// So the statement compares the object with its earlier version once it has the lock (Recheck). If they differ, the statement starts over. It
+// keeps the lock, so the next attempt finds the object unchanged. A statement that has already changed something cannot start over by itself.
+// It continues if the difference is harmless, and otherwise fails like any transaction with a conflict.
+type Attempt struct {
+	// start is the committed catalog at the start of the attempt. It is nil once the statement has begun to commit in steps, because the catalog
+	// then also differs by the statement's own changes.
+	start *catalog.Snapshot
+	// changes has the statement's changes in the session's transaction.
+	changes *catalog.ChangeSet
+	// named has the relations that the statement has resolved, and the objects whose privileges it has checked.
+	named map[catalog.ID]bool
+}
+
+// errStartOver makes Attempt.Run run the statement again.
+var errStartOver = errors.New("change: an object of the statement has changed during the wait for its lock")
+
+// attemptsMax limits how often a statement starts over.
+const attemptsMax = 50
+
+// Run calls run, and again whenever the statement must start over. start is the committed catalog at the start of the attempt, and changes has
+// the statement's changes.
+func (a *Attempt) Run(x *Txn, changes *catalog.ChangeSet, run func(start *catalog.Snapshot) error) (err error) {
+	defer func() { *a = Attempt{} }()
+	source, database := x.Node.Config.Source, x.Catalog.Path.Database
+	for range attemptsMax {
+		*a = Attempt{start: source.Snapshot(), changes: changes, named: map[catalog.ID]bool{}}
+		changes.Resolved = a.named
+		if err = run(a.start); errors.Is(err, errStartOver) {
+			err = errConflict(x.Catalog.Txn())
+			continue
+		}
+		// A relation that was dropped during the wait may have a successor with the same name.
+		if sqlstate.CodeOf(err) != sqlstate.UndefinedTable || !a.mayStartOver() || len(a.named) == 0 ||
+			source.RefreshIfBehind(x.Ctx) != nil || source.Snapshot().Fingerprint(database) == a.start.Fingerprint(database) {
+			break
+		}
+	}
+	return err
+}
+
+func (a *Attempt) mayStartOver() bool { return a.start != nil && a.changes.Empty() }
+
+// errConflict makes a transaction restart, or fail with 40001.
+func errConflict(txn catalog.Txn) error {
+	return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: txn.ReadTimestamp()}
+}
+
+// note makes Recheck cover an object.
+func (a *Attempt) note(d catalog.Descriptor) {
+	if a.start != nil {
+		a.named[d.Head().ID] = true
+	}
+}
+
+// Recheck returns an error if the statement cannot continue, because another transaction has changed one of its named objects. x has just
+// locked the object, and the node's catalog is at least as new as this lock.
+func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
+	if a.start == nil || !a.named[id] {
+		return nil
+	}
+	was, is := a.start.ByID(id), x.Node.Config.Source.Snapshot().ByID(id)
+	switch {
+	case was == nil || is != nil && is.Head().Version == was.Head().Version:
+		return nil
+	case a.mayStartOver():
+		return errStartOver
+	case is == nil || removesParts(was, is):
+		return errConflict(x.Catalog.Txn())
+	}
+	old, now := was.Head(), is.Head()
+	keepsRights := x.Owns(now) || old.Owner == now.Owner && slices.Equal(old.Grants, now.Grants)
+	if old.Name != now.Name || old.Schema != now.Schema || !keepsRights {
+		return errConflict(x.Catalog.Txn())
+	}
+	return nil
+}
+
+// Mutable calls catalog.Collection.Mutable, and then Recheck.
+func (a *Attempt) Mutable(x *Txn, id catalog.ID) (catalog.Descriptor, error) {
+	d, err := x.Catalog.Mutable(x.Ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return d, a.Recheck(x, id)
+}
+
+// LockShared keeps other transactions from changing a relation, and calls Recheck.
+func (a *Attempt) LockShared(x *Txn, id catalog.ID) error {
+	if id < catalog.FirstUserID || x.Changed(id) || x.Catalog.Temps().IsPrivate(id) {
+		return nil
+	}
+	if _, err := x.Catalog.Shared(x.Ctx, id); err != nil {
+		return err
+	}
+	return a.Recheck(x, id)
+}
