@@ -299,7 +299,9 @@ func TestPlanFitsSnapshot(t *testing.T) {
 func TestSchemaChangeAfterLockWait(t *testing.T) {
 	const (
 		setUp = `GRANT CREATE ON SCHEMA public TO eve; GRANT CREATE ON DATABASE defaultdb TO eve; SET ROLE eve; CREATE TABLE t (id int PRIMARY KEY, v int);
-			CREATE TABLE parent (id int, v int); CREATE VIEW tv AS TABLE parent; CREATE SCHEMA s; CREATE TYPE e AS ENUM ('a'); RESET ROLE`
+			CREATE TABLE parent (id int, v int); CREATE VIEW tv AS TABLE parent; CREATE SCHEMA s; CREATE TYPE e AS ENUM ('a');
+			CREATE TYPE pair AS (a int); CREATE TABLE u (e e); CREATE SEQUENCE owned OWNED BY t.v; CREATE INDEX tx ON t (v); CREATE INDEX ux ON u (e);
+			RESET ROLE`
 		swap     = "ALTER TABLE t RENAME TO old; CREATE TABLE t (id int, v int); ALTER TABLE t OWNER TO eve"
 		takeOver = "LOCK t; ALTER TABLE t OWNER TO CURRENT_USER"
 		dropV    = "ALTER TABLE t DROP v"
@@ -324,7 +326,15 @@ func TestSchemaChangeAfterLockWait(t *testing.T) {
 		{dropV, "CREATE SEQUENCE q OWNED BY t.v", "does not exist"},
 		{"ALTER TABLE t ALTER v TYPE numeric", "CREATE TABLE c (LIKE t); SELECT pg_typeof((NULL::c).v)", "numeric"},
 		{"CREATE TABLE s.k ()", "DROP SCHEMA s", "other objects depend"},
-		{"CREATE TABLE k (e e)", "DROP TYPE e", "other objects depend"},
+		{"CREATE TABLE k (e e)", "DROP TABLE u; DROP TYPE e", "other objects depend"},
+		{"ALTER TABLE u ALTER e TYPE text", "DROP TYPE e CASCADE; SELECT count(e) FROM u", `\[0\]`},
+		{"ALTER SEQUENCE owned OWNED BY NONE", "DROP TABLE t; SELECT nextval('owned')", `\[1\]`},
+		{"SET LOCAL ROLE eve; CREATE SEQUENCE q OWNED BY u.e", "DROP TABLE u; SELECT to_regclass('q') IS NULL", `\[t\]|could not serialize`},
+		{"ALTER TABLE t OWNER TO CURRENT_USER", "DROP OWNED BY eve CASCADE; SELECT to_regclass('t')", `\[t\]`},
+		{swap, "CREATE VIEW n AS TABLE t; SELECT pg_get_viewdef('n')", "FROM t;|could not serialize"},
+		{"ALTER TYPE pair ADD ATTRIBUTE b int", "CREATE TABLE k OF pair; SELECT count(b) FROM k", `\[0\]`},
+		{"DROP INDEX ux", "DROP INDEX IF EXISTS tx, ux; SELECT 1", `\[1\]`},
+		{dropV, "CREATE TABLE c (n serial, id int REFERENCES t); SELECT 1", `\[1\]`},
 	} {
 		for _, before := range []string{"SELECT", "BEGIN; SELECT"} {
 			t.Run(tc.waiter+"/"+before, func(t *testing.T) {

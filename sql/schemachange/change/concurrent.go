@@ -86,6 +86,9 @@ func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, c
 		if err != nil || !satisfies(is, was, dep) {
 			return false, err
 		}
+		if err := x.Attempt.Recheck(x, dep.ID); err != nil {
+			return false, err
+		}
 	}
 	return true, nil
 }
@@ -104,7 +107,11 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.ID, cha
 		if old := start.ByID(h.ID); old != nil && old.Head().Version == h.Version {
 			continue
 		}
-		for _, dep := range AllDependencies(d) {
+		deps := AllDependencies(d)
+		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table != 0 {
+			deps = dependOn(deps, seq.OwnedBy.Table, seq.OwnedBy.Column)
+		}
+		for _, dep := range deps {
 			if is, own := changes.Own(dep.ID); own && !satisfies(is, x.Node.Config.Source.Snapshot().ByID(dep.ID), dep) {
 				return false, nil
 			}

@@ -39,6 +39,9 @@ func (d *Dropper) FindDependents() error {
 		}
 		return tables, nil
 	})
+	for _, p := range d.Parts {
+		d.Txn.Attempt.noteDependent(p.Obj)
+	}
 	return err
 }
 

@@ -76,6 +76,7 @@ func (d *Dropper) Target(obj catalog.Descriptor) {
 	if k := (PartKey{ID: obj.Head().ID}); !d.Seen[k] {
 		d.Seen[k] = true
 		d.Targets = append(d.Targets, obj)
+		d.Txn.Attempt.noteAuthorized(obj)
 	}
 }
 

@@ -18,7 +18,7 @@ import (
 // RequireOwner returns an error if the role does not have the rights of the owner.
 func (x *Txn) RequireOwner(d catalog.Descriptor) error {
 	x.MarkAuthorized()
-	x.Attempt.note(d)
+	x.Attempt.noteAuthorized(d)
 	if x.Owns(d.Head()) {
 		return nil
 	}
@@ -61,7 +61,7 @@ func (x *Txn) requireOf(role catalog.ID, d catalog.Descriptor, privilege uint32)
 		d, privilege = db, catalog.PrivTemporary // as in PostgreSQL
 	}
 	x.MarkAuthorized()
-	x.Attempt.note(d)
+	x.Attempt.noteAuthorized(d)
 	if have, _ := x.Catalog.Rights().Privileges(role, d); have&privilege == privilege {
 		return nil
 	}
@@ -121,6 +121,7 @@ func (x *Txn) RequireType(t *types.T) error {
 // the table or on each referenced column.
 func (x *Txn) RequireReferences(t *catalog.Table, k *ast.TableConstraint) error {
 	x.MarkAuthorized()
+	x.Attempt.noteAuthorized(t)
 	if x.Holds(t, catalog.PrivReferences) {
 		return nil
 	}

@@ -23,8 +23,10 @@ type Attempt struct {
 	start *catalog.Snapshot
 	// changes has the statement's changes in the session's transaction.
 	changes *catalog.ChangeSet
-	// named has the relations that the statement has resolved, and the objects whose privileges it has checked.
-	named map[catalog.ID]bool
+	// named has the relations that the statement has found by their names. authorized has the objects whose privileges it has checked.
+	named, authorized map[catalog.ID]bool
+	// dependents has the versions in which DROP has found a dependency on its targets.
+	dependents map[catalog.ID]uint32
 }
 
 // errStartOver makes Attempt.Run run the statement again.
@@ -39,7 +41,8 @@ func (a *Attempt) Run(x *Txn, changes *catalog.ChangeSet, run func(start *catalo
 	defer func() { *a = Attempt{} }()
 	source, database := x.Node.Config.Source, x.Catalog.Path.Database
 	for range attemptsMax {
-		*a = Attempt{start: source.Snapshot(), changes: changes, named: map[catalog.ID]bool{}}
+		*a = Attempt{start: source.Snapshot(), changes: changes, named: map[catalog.ID]bool{}, authorized: map[catalog.ID]bool{},
+			dependents: map[catalog.ID]uint32{}}
 		changes.Resolved = a.named
 		if err = run(a.start); errors.Is(err, errStartOver) {
 			err = errConflict(x.Catalog.Txn())
@@ -61,31 +64,44 @@ func errConflict(txn catalog.Txn) error {
 	return &kv.RetryError{Reason: kv.RetrySerializable, RetryTS: txn.ReadTimestamp()}
 }
 
-// note makes Recheck cover an object.
-func (a *Attempt) note(d catalog.Descriptor) {
+// noteAuthorized records that the statement relies on the owner and the privileges of an object.
+func (a *Attempt) noteAuthorized(d catalog.Descriptor) {
 	if a.start != nil {
-		a.named[d.Head().ID] = true
+		a.authorized[d.Head().ID] = true
 	}
 }
 
-// Recheck returns an error if the statement cannot continue, because another transaction has changed one of its named objects. x has just
+// noteDependent records that the statement will drop an object or a part of it, because this version depends on a target.
+func (a *Attempt) noteDependent(d catalog.Descriptor) {
+	if a.start != nil {
+		a.dependents[d.Head().ID] = d.Head().Version
+	}
+}
+
+// Recheck returns an error if the statement cannot continue, because another transaction has changed an object on which it relies. x has just
 // locked the object, and the node's catalog is at least as new as this lock.
 func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
-	if a.start == nil || !a.named[id] {
+	if a.start == nil {
 		return nil
 	}
 	was, is := a.start.ByID(id), x.Node.Config.Source.Snapshot().ByID(id)
+	version, depends := a.dependents[id]
+	mayBeFree := depends && is != nil && is.Head().Version > version // it may no longer depend on the target
+	changed := (a.named[id] || a.authorized[id]) && was != nil && (is == nil || is.Head().Version != was.Head().Version)
 	switch {
-	case was == nil || is != nil && is.Head().Version == was.Head().Version:
+	case !changed && !mayBeFree:
 		return nil
 	case a.mayStartOver():
 		return errStartOver
-	case is == nil || removesParts(was, is):
+	case mayBeFree:
 		return errConflict(x.Catalog.Txn())
+	case is == nil:
+		return nil // the caller finds that the object is missing
 	}
 	old, now := was.Head(), is.Head()
+	keepsName := old.Name == now.Name && old.Schema == now.Schema
 	keepsRights := x.Owns(now) || old.Owner == now.Owner && slices.Equal(old.Grants, now.Grants)
-	if old.Name != now.Name || old.Schema != now.Schema || !keepsRights {
+	if a.named[id] && !keepsName || a.authorized[id] && !keepsRights {
 		return errConflict(x.Catalog.Txn())
 	}
 	return nil
@@ -100,13 +116,19 @@ func (a *Attempt) Mutable(x *Txn, id catalog.ID) (catalog.Descriptor, error) {
 	return d, a.Recheck(x, id)
 }
 
-// LockShared keeps other transactions from changing a relation, and calls Recheck.
-func (a *Attempt) LockShared(x *Txn, id catalog.ID) error {
-	if id < catalog.FirstUserID || x.Changed(id) || x.Catalog.Temps().IsPrivate(id) {
-		return nil
+// Read locks a table as a reader does, and calls Recheck. It returns the version that the lock protects.
+func (a *Attempt) Read(x *Txn, t *catalog.Table) (*catalog.Table, error) {
+	if x.Catalog.OtherTemp(t) {
+		return t, nil
 	}
-	if _, err := x.Catalog.Shared(x.Ctx, id); err != nil {
-		return err
+	if err := x.Catalog.UseRelation(x.Ctx, t.ID, catalog.UseRead); err != nil {
+		return nil, err
 	}
-	return a.Recheck(x, id)
+	if err := a.Recheck(x, t.ID); err != nil {
+		return nil, err
+	}
+	if now := x.Catalog.Table(t.ID); now != nil {
+		return now, nil
+	}
+	return nil, ErrNoTable(t.ID)
 }

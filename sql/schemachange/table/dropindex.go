@@ -40,7 +40,10 @@ func DropIndexes(x *change.Txn, stmt *ast.Drop) error {
 			return err
 		}
 		if ix = t.IndexByOID(oid); ix == nil {
-			return sqlstate.New(sqlstate.UndefinedObject, "index %q does not exist", name.String())
+			if err := x.NothingToDrop(stmt.IfExists, sqlstate.UndefinedObject, "index", name); err != nil {
+				return err
+			}
+			continue
 		}
 		if ix.Parent != 0 {
 			whole := ix.Name

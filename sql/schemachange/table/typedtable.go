@@ -21,6 +21,17 @@ func typeOfTable(x *change.Txn, n *ast.TypeName) (*catalog.Type, error) {
 	if !ok || of.Composite == nil {
 		return nil, sqlstate.New(sqlstate.WrongObjectType, "type %s is not a composite type", t.Plain())
 	}
+	if x.Changed(of.ID) || x.Catalog.Temps().IsPrivate(of.ID) {
+		return of, nil
+	}
+	// ALTER TYPE must either find the new table, or end before it takes the attributes.
+	now, err := x.Catalog.Shared(x.Ctx, of.ID)
+	if err != nil {
+		return nil, err
+	}
+	if of, ok = now.(*catalog.Type); !ok {
+		return nil, sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", t.Name)
+	}
 	return of, nil
 }
 

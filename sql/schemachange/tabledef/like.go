@@ -36,13 +36,11 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 		return nil, err
 	}
 	t, isTable := src.(*catalog.Table)
-	if isTable && !x.Catalog.OtherTemp(t) {
-		if err := x.Catalog.UseRelation(x.Ctx, t.ID, catalog.UseRead); err != nil {
+	if isTable {
+		if t, err = x.Attempt.Read(x, t); err != nil {
 			return nil, err
 		}
-		if err := x.Attempt.Recheck(x, t.ID); err != nil {
-			return nil, err
-		}
+		src = t
 	}
 	included := includedBy(l)
 	var out []ast.TableElement

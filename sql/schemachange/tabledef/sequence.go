@@ -255,9 +255,6 @@ func ownedBy(x *change.Txn, seq *catalog.Sequence, opts []ast.Option) (catalog.C
 		if err != nil {
 			return catalog.ColumnRef{}, err
 		}
-		if err := x.Attempt.LockShared(x, rel.Head().ID); err != nil {
-			return catalog.ColumnRef{}, err
-		}
 		t, ok := rel.(*catalog.Table)
 		if !ok || t.Materialized() {
 			return catalog.ColumnRef{}, sqlstate.New(sqlstate.WrongObjectType, "sequence cannot be owned by relation %q", rel.Head().Name).
@@ -265,6 +262,9 @@ func ownedBy(x *change.Txn, seq *catalog.Sequence, opts []ast.Option) (catalog.C
 		}
 		if t.Schema != seq.Schema {
 			return catalog.ColumnRef{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "sequence must be in same schema as table it is linked to")
+		}
+		if t, err = x.Attempt.Read(x, t); err != nil {
+			return catalog.ColumnRef{}, err
 		}
 		c, _, ok := t.ColumnByName(parts[n-1])
 		if !ok {
