@@ -64,11 +64,9 @@ var emptyImage = NewSnapshot()
 
 // The methods of Source.
 
-func (EmptySource) Snapshot() *Snapshot           { return emptyImage }
-func (EmptySource) Generation() uint64            { return 0 }
-func (EmptySource) Refresh(context.Context) error { return nil }
-
-// RefreshIfBehind implements Source.
+func (EmptySource) Snapshot() *Snapshot                   { return emptyImage }
+func (EmptySource) Generation() uint64                    { return 0 }
+func (EmptySource) Refresh(context.Context) error         { return nil }
 func (EmptySource) RefreshIfBehind(context.Context) error { return nil }
 func (EmptySource) Virtual() VirtualSchemas               { return noVirtual{} }
 func (EmptySource) Epoch() uint64                         { return 0 }

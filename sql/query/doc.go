@@ -30,7 +30,8 @@
 //
 // # Executions
 //
-// An execution begins with Executor.Enter, or with RoutinePlanner.Use in a function. It runs in a context from Executor.newContext. Two shortcuts serve short statements.
-// Planner.Shared reuses the plan of a simple query that differs only in its literals, as if they were parameters. Executor.RunPoint reads or
-// writes a row by its primary key without operators. The setting spanlite.fast_paths turns off all shortcuts.
+// An execution begins with Executor.Enter, or with RoutinePlanner.Use in a function. It runs in a context from Executor.newContext.
+//
+// Two shortcuts serve short statements. Planner.Shared reuses the plan of a simple query that differs only in its literals, as if they were
+// parameters. Executor.RunPoint reads or writes a row by its primary key without operators. The setting spanlite.fast_paths turns off all shortcuts.
 package query
