@@ -116,8 +116,7 @@ func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp
 		return false, err
 	}
 	// A remote executor must assume the worst, because it does not know the tables of the transaction's earlier statements.
-	stillReads := attempt.HasCursors || s.Txn.KV.TimestampWasShared() || s.Args.RemoteExecutor ||
-		slices.ContainsFunc(s.Active, func(p *plan.Physical) bool { return p.ReadsTables() || p.Writes() })
+	stillReads := attempt.HasCursors || s.Txn.KV.TimestampWasShared() || s.Args.RemoteExecutor || slices.ContainsFunc(s.Active, readsRows)
 	switch now := s.Node.Catalog.Snapshot(); {
 	case s.Txn.Catalog.Locks.MissRowsOf(now):
 		return true, nil
@@ -128,6 +127,12 @@ func (c planCatalog) ChangedSince(ctx context.Context, ts, awaited hlc.Timestamp
 	default:
 		return now.TablesValidFrom(s.Database) != attempt.Catalog.TablesValidFrom(s.Database), nil
 	}
+}
+
+// readsRows is like plan.Physical.ReadsTables, but also counts the existing row that an upsert reads.
+func readsRows(p *plan.Physical) bool {
+	insert, ok := p.Root.(*plan.PInsert)
+	return p.ReadsTables() || ok && insert.Conflict != nil
 }
 
 // TablesValidFrom is catalog.Snapshot.TablesValidFrom for the session's database and the present catalog.
