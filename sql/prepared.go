@@ -417,7 +417,8 @@ func (all *preparedStatements) describeAfterLockWait(ps *preparedStatement, b *b
 	}
 }
 
-// lockedTable returns a table that a plan needs before its first row, and whose readers must wait. It returns nil if there is none.
+// lockedTable returns a table of the plan that another transaction has locked against readers, or nil. It ignores the partitions that the
+// statement locks only when it routes a row there.
 func lockedTable(p *plan.Physical, own *catalog.Locks) *catalog.Table {
 	uses := p.Uses
 	if p.EarlyUses != nil {

@@ -251,7 +251,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 		if err := m.verifyLocks(ctx, nil, late); err != nil {
 			return err
 		}
-		m.end.Deadline = t.locks.prepareAttempt(t.deadline)
+		m.end.Deadline = t.locks.commitDeadline(t.deadline)
 		m.end.Locks = t.locks.on(b.Ops[:n])
 		foreign = t.locks.spans()
 	}
@@ -271,7 +271,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 			if err := m.verifyLocks(ctx, e.Within, late); err != nil {
 				return err
 			}
-			m.end.Deadline = t.locks.prepareAttempt(t.deadline)
+			m.end.Deadline = t.locks.commitDeadline(t.deadline)
 			m.end.Locks, foreign = t.locks.split(e.Within)
 			continue
 		case *kv.StaleCommitError:
@@ -374,7 +374,7 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 	t.locks.relyOn(b.Ops[:n], false)
 	t.locks.markExclusive(b.Ops[:n])
 	m.endTxn(&b.Ops[n], b.Ops)
-	m.end.Deadline = t.locks.prepareAttempt(t.deadline)
+	m.end.Deadline = t.locks.commitDeadline(t.deadline)
 	// The buffered writes become intents now. The intents must be resolved whatever the outcome is, so copy their keys to memory
 	// that outlives the buffer.
 	if t.stored.empty() {

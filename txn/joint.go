@@ -26,7 +26,7 @@ func (m *committer) commitJointly(ctx context.Context, b *kv.Batch, late hlc.Tim
 		if err := m.verifyLocks(ctx, nil, late); err != nil {
 			return err
 		}
-		m.end.Deadline, m.end.Locks = t.locks.prepareAttempt(t.deadline), t.locks.on(writes)
+		m.end.Deadline, m.end.Locks = t.locks.commitDeadline(t.deadline), t.locks.on(writes)
 		err = t.db.cfg.Sender.Send(ctx, b)
 	}
 	if _, stale := err.(*kv.StaleCommitError); stale && m.permitted.memo == nil {

@@ -190,10 +190,10 @@ func (s *lockSet) split(r *kv.RangeDescriptor) (own []kv.LockedKey, foreign []ke
 	return own, foreign
 }
 
-// prepareAttempt returns the last timestamp at which the transaction may commit. There are two limits: the given deadline, and the time
+// commitDeadline returns the last timestamp at which the transaction may commit. There are two limits: the given deadline, and the time
 // until which the leaseholders guarantee the transaction's locks. The earlier limit applies. In the parameter and in the result, zero means
 // no limit.
-func (s *lockSet) prepareAttempt(deadline hlc.Timestamp) hlc.Timestamp {
+func (s *lockSet) commitDeadline(deadline hlc.Timestamp) hlc.Timestamp {
 	if s.validUntil != hlc.Max && (deadline == 0 || s.validUntil <= deadline) {
 		return s.validUntil - 1
 	}

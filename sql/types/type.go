@@ -74,7 +74,7 @@ type T struct {
 	Elem     *T    // element type; arrays, int2vector and oidvector only
 	// Labels of an enum type in ascending Order.
 	Labels []EnumLabel
-	// next points to the version that has replaced an enum type, if there is one (SetSuccessor).
+	// next points to the next version of an enum type, or to nil. SetSuccessor sets it.
 	next *atomic.Pointer[T]
 	// Fields of a composite type, or of a record whose columns are known.
 	Fields []Field
