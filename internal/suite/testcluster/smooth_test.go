@@ -163,20 +163,32 @@ func TestOutcomeAfterMerge(t *testing.T) {
 }
 
 // TestLateSurvivors delays the messages between the two survivors of three nodes again and again, as a starved machine does. The
-// delays grow beyond the duration of a promise. The leaseholder must stay.
+// delays grow beyond the duration of a promise. The follower must keep supporting the leaseholder, so that no election begins.
+//
+// A follower waits at most 2.2 s for a heartbeat. The last delay exceeds this limit. Either node may win the election that follows, and
+// the cluster must serve again.
 func TestLateSurvivors(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		var d tardyDisks
 		c, s, table := d.start(t)
 		c.Kill(2)
 		slowestInsert(t, s, 3*time.Second)
-		for _, ms := range []time.Duration{500, 1400, 300, 2000, 1600, 1200} {
+		// delay holds up heartbeats for up to 600 ms longer than ms: those after the slow period queue behind the delayed ones.
+		delay := func(ms time.Duration) {
 			c.Net.Slow(cluster.HostName(3), cluster.HostName(1), ms*time.Millisecond)
 			time.Sleep(400 * time.Millisecond)
 			c.Net.Slow(cluster.HostName(3), cluster.HostName(1), 0)
-			slowestInsert(t, s, 3*time.Second)
+			require.Less(t, slowestInsert(t, s, 3*time.Second), 4*time.Second)
+		}
+		support := c.Node(3).Store().Host().Liveness().SupportBy(1)
+		epoch := support.Epoch()
+		for _, ms := range []time.Duration{500, 1400, 300, 1600, 1200} {
+			delay(ms)
+			require.Equal(t, epoch, support.Epoch(), "node 1 has declared node 3 dead")
 			require.Contains(t, leasesOn(t, c, 3), table)
 		}
+		delay(2000)
+		require.Less(t, slowestInsert(t, s, time.Second), 100*time.Millisecond)
 	})
 }
 
