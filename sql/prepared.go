@@ -401,7 +401,8 @@ func (all *preparedStatements) describe(ps *preparedStatement) error {
 // describeAfterLockWait is like describe, but first waits while another transaction locks a table of the statement exclusively. That transaction
 // may change the columns. The execution would wait for it anyway, but with the old types for its parameters and its result.
 func (all *preparedStatements) describeAfterLockWait(ps *preparedStatement, b *block) error {
-	for s := all.state; ; ps.compiled = nil {
+	s := all.state
+	for range query.RetriesMax {
 		if err := all.describe(ps); err != nil {
 			return err
 		}
@@ -414,18 +415,17 @@ func (all *preparedStatements) describeAfterLockWait(ps *preparedStatement, b *b
 		if _, err := s.Txn.Catalog.Use(s.Ctx, locked); err != nil {
 			return err
 		}
+		ps.compiled = nil
 	}
+	return catalog.ErrBeingChanged()
 }
 
-// lockedTable returns a table of the plan that another transaction has locked against readers, or nil. It ignores the partitions that the
+// lockedTable returns a table or view of the plan that another transaction has locked against readers, or nil. It ignores the partitions that the
 // statement locks only when it routes a row there.
 func lockedTable(p *plan.Physical, own *catalog.Locks) *catalog.Table {
-	uses := p.Uses
-	if p.EarlyUses != nil {
-		uses = p.EarlyUses
-	}
-	for i, t := range p.Tables {
-		if uses[i] >= catalog.UseRead && own.WouldWaitToRead(t) {
+	modes, tables := p.Locks(true)
+	for i, t := range tables {
+		if modes[i] >= catalog.UseRead && own.WouldWaitToRead(t) {
 			return t
 		}
 	}

@@ -285,7 +285,8 @@ func (b *block) pushSavepoint(name string) {
 func (b *block) releaseTables(sp *session.Savepoint) {
 	locks, kept := &b.state.Txn.Catalog.Locks, sp.Uses
 	for _, p := range b.routines.Suspended() {
-		kept = locks.Keeping(kept, p.Uses, p.Tables)
+		modes, tables := p.Locks(false)
+		kept = locks.Keeping(kept, modes, tables)
 	}
 	locks.RollbackTableLocks(kept)
 	locks.RollbackUses(kept)

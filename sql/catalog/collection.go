@@ -30,6 +30,7 @@ type Collection struct {
 	pastRights bool
 
 	Locks Locks
+	Shown Shown
 
 	changeIndex
 	ids idBlock
@@ -162,7 +163,7 @@ func NewDetached(src Source, s *Snapshot, database ID) *Collection {
 
 // Reset reuses c for another transaction. Path stays the same, except for the temporary schema. Release must have been called.
 func (c *Collection) Reset(txn Txn) {
-	c.txn, c.historical, c.Path.TempSchema = txn, nil, 0
+	c.txn, c.historical, c.Shown, c.Path.TempSchema = txn, nil, Shown{}, 0
 	c.Locks.setHolder(txn)
 	c.epoch = c.src.Epoch()
 	c.changeIndex, c.reshaped, c.growth = changeIndex{}, nil, 0
@@ -203,6 +204,10 @@ func (c *Collection) Use(ctx context.Context, tables ...*Table) (bool, error) {
 // version. UseAs waits while another transaction has a conflicting table lock. A table that the transaction has not used before
 // costs two atomic operations.
 //
+// A migration may lock a table and then replace a view of it. A reader that held the view while it waited for the table would deadlock with
+// the migration, as it does in PostgreSQL. So UseAs releases the views that this call has registered before it waits, and registers them again
+// afterwards.
+//
 // If the data of a version are newer than the transaction's snapshot (Table.ValidFrom), UseAs moves the snapshot forward. If that
 // is impossible, the error is a *kv.RetryError.
 func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table) (bool, error) {
@@ -212,7 +217,7 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		}
 		return true, nil
 	}
-	began := false
+	began, earlier := false, len(c.Locks.used)
 	for i, t := range tables {
 		mode := UseRead
 		if modes != nil {
@@ -233,8 +238,12 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 			if ch != nil || t.rt == nil {
 				return false, nil
 			}
+			released := began && !t.Admits(&c.Locks, mode) && c.Locks.endStandIns(earlier)
 			if ok, err := c.Locks.begin(ctx, t, mode); !ok || err != nil {
 				return false, err
+			}
+			if released {
+				return c.UseAs(ctx, modes, tables)
 			}
 			began = true
 		}
@@ -249,7 +258,12 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 	return !began || !slices.ContainsFunc(tables, (*Table).Superseded), nil
 }
 
-// UseRelation is like UseAs for the current version of a table or sequence. It does nothing for other objects.
+// ErrBeingChanged returns the error of a statement that gives up, because schema changes have outdated each of its attempts.
+func ErrBeingChanged() error {
+	return sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+}
+
+// UseRelation is like UseAs for the current version of a table, view or sequence. It does nothing for other objects.
 func (c *Collection) UseRelation(ctx context.Context, id ID, mode UseMode) error {
 	for {
 		t := Lockable(c.ByID(id))

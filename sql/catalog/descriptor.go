@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/sql/types"
@@ -445,6 +444,8 @@ type View struct {
 	// Triggers and Rules are sorted by name.
 	Triggers []Trigger `d:"8"`
 	Rules    []Rule    `d:"9"`
+
+	lockable *standIn
 }
 
 // Dependency is an object, or some of its columns, that a view, default or constraint uses.
@@ -476,9 +477,7 @@ type Sequence struct {
 	Incarnation uint32 `d:"10"`
 	Unlogged    bool   `d:"12"` // has no effect
 
-	// lockable stands for the sequence in uses and table locks (see Lockable). It is set only in a Snapshot. The table
-	// is large, so it is made at the first use.
-	lockable *atomic.Pointer[Table]
+	lockable *standIn
 }
 
 // DescKind returns KindDatabase.

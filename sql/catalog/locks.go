@@ -37,6 +37,8 @@ type Locks struct {
 	// written are the tables whose rows the transaction has written after it has changed their descriptors. Such writes are not
 	// in used.
 	written []ID
+	// wroteLargeObject is set by NoteLargeObjectWrite.
+	wroteLargeObject bool
 	// asFirstRead caches the results of AsFirstRead.
 	asFirstRead map[*Table]*Table
 	// lift releases table locks on the other nodes. It gets their functions HeldTableLock.Lift.
@@ -110,6 +112,21 @@ func (l *Locks) tryBegin(t *Table, mode UseMode) bool {
 	return true
 }
 
+// endStandIns ends the uses of views and sequences, except for the first kept uses. It reports whether there were any.
+func (l *Locks) endStandIns(kept int) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := len(l.used)
+	rest := slices.DeleteFunc(l.used[kept:], func(u tableUse) bool {
+		if u.t.rt.standsIn {
+			u.t.rt.end(u.mode)
+		}
+		return u.t.rt.standsIn
+	})
+	l.used = l.used[:kept+len(rest)]
+	return len(l.used) < before
+}
+
 func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
 	if l.InsteadOfWait != nil {
 		return l.InsteadOfWait()
@@ -127,7 +144,7 @@ func (l *Locks) WouldWaitToRead(t *Table) bool { return t.rt != nil && !t.Admits
 // Waited returns how often a use of a table has had to wait for a lock.
 func (l *Locks) Waited() int { return l.waited }
 
-// Use is the use of a table or sequence, for another node.
+// Use is the use of a relation, for another node.
 type Use struct {
 	ID      ID
 	Version uint32
@@ -172,10 +189,13 @@ func (l *Locks) MayHaveWritten(id ID) bool {
 	return l.IsAmong(Users{Table: id, From: UseWrite}) || slices.Contains(l.written, id) || l.Excludes(id, UseWrite)
 }
 
-// MayHaveWrittenAny reports whether the transaction may have changed the rows of any table.
+// MayHaveWrittenAny reports whether the transaction may have changed the rows of any table, or a large object.
 func (l *Locks) MayHaveWrittenAny() bool {
-	return len(l.written) > 0 || slices.ContainsFunc(l.used, func(u tableUse) bool { return u.mode == UseWrite })
+	return l.wroteLargeObject || len(l.written) > 0 || slices.ContainsFunc(l.used, func(u tableUse) bool { return u.mode == UseWrite })
 }
+
+// NoteLargeObjectWrite records that the transaction has changed a large object, which belongs to no table.
+func (l *Locks) NoteLargeObjectWrite() { l.wroteLargeObject = true }
 
 // Uses are the uses and table locks of a transaction at a savepoint.
 type Uses struct {
@@ -423,7 +443,7 @@ func (l *Locks) Release() {
 		u.t.rt.end(u.mode)
 		l.used[i] = tableUse{}
 	}
-	l.used, l.altered, l.written, l.asFirstRead = l.used[:0], nil, nil, nil
+	l.used, l.altered, l.written, l.wroteLargeObject, l.asFirstRead = l.used[:0], nil, nil, false, nil
 	l.mu.Unlock()
 	l.RollbackTableLocks(Uses{})
 	for _, f := range l.atRelease {

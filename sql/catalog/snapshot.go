@@ -206,18 +206,20 @@ func (e *SnapshotEdit) Put(d Descriptor) {
 	if old != nil {
 		e.unlink(old)
 	}
-	if t, ok := d.(*Type); ok {
-		t.t = nil
+	switch d := d.(type) {
+	case *Type:
+		d.t = nil
+	case *View:
+		d.lockable = new(standIn)
+	case *Sequence:
+		d.lockable = new(standIn)
+	case *Table:
+		d.rt = newTableRuntime()
 	}
-	if seq, ok := d.(*Sequence); ok {
-		seq.lockable = new(atomic.Pointer[Table])
-		if old != nil {
-			Lockable(seq).setPrevious(Lockable(old))
-		}
+	if was := Lockable(old); was != nil && Lockable(d) != nil {
+		Lockable(d).setPrevious(was)
 	}
 	if t, ok := d.(*Table); ok {
-		t.rt = newTableRuntime()
-		t.setPrevious(Lockable(old))
 		if old, ok := old.(*Table); ok && old.ValidFrom == t.ValidFrom {
 			t.rt.committedBy = old.rt.committedBy
 		} else if t.ValidFrom != 0 {

@@ -201,12 +201,11 @@ func changesSince(ctx context.Context, txn Txn, s *Snapshot, found func(ID, uint
 	return changed, dropped, err
 }
 
-// replacedUsers returns the tables of s that were rebuilt only because one of their types has changed.
+// replacedUsers returns the tables and views of s that were rebuilt only because one of their types has changed.
 func (e *SnapshotEdit) replacedUsers(s *Snapshot) []*Table {
 	var out []*Table
 	for id := range e.put {
-		t, ok := e.s.ByID(id).(*Table)
-		if old, was := s.ByID(id).(*Table); ok && was && old.Version == t.Version {
+		if old, now := Lockable(s.ByID(id)), e.s.ByID(id); old != nil && now != nil && old.Version == now.Head().Version {
 			out = append(out, old)
 		}
 	}

@@ -29,6 +29,8 @@ type tableRuntime struct {
 	// lessIndexed describes the last versions that had the same rows and lacked an index, oldest first. Only their fields Primary,
 	// Indexes and ValidFrom are set.
 	lessIndexed []*Table
+	// standsIn means that the table stands for a view or a sequence (Lockable).
+	standsIn bool
 	// locks are the locks on the table. All versions share them.
 	locks *tableLocks
 	// previous is the version before this one, if transactions may still use it. A change waits only for the users with which its
@@ -104,20 +106,31 @@ func (t *Table) Superseded() bool { return t.rt != nil && t.rt.superseded.Load()
 // Users returns the number of transactions that use this version.
 func (t *Table) Users() int64 { return t.rt.count(UseDefinition) }
 
+// standIn provides the Table that has the users and locks of a view or a sequence. Only a descriptor in a Snapshot has one. A Table is large, so
+// it is made at the first use.
+type standIn struct{ table atomic.Pointer[Table] }
+
+// get returns the table for the relation with the header h. It returns nil if s is nil.
+func (s *standIn) get(h *Header) *Table {
+	if s == nil {
+		return nil
+	}
+	if s.table.Load() == nil {
+		s.table.CompareAndSwap(nil, &Table{Header: *h, rt: &tableRuntime{standsIn: true, locks: newTableLocks()}})
+	}
+	return s.table.Load()
+}
+
 // Lockable returns the table that has the users and locks of a committed relation: the table itself, or one that stands for a
-// sequence. It returns nil for other objects.
+// view or a sequence. It returns nil for other objects.
 func Lockable(d Descriptor) *Table {
 	switch d := d.(type) {
 	case *Table:
 		return d
+	case *View:
+		return d.lockable.get(&d.Header)
 	case *Sequence:
-		if d.lockable == nil {
-			return nil
-		}
-		if d.lockable.Load() == nil {
-			d.lockable.CompareAndSwap(nil, &Table{Header: d.Header, rt: newTableRuntime()})
-		}
-		return d.lockable.Load()
+		return d.lockable.get(&d.Header)
 	}
 	return nil
 }

@@ -49,17 +49,16 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 		return nil, err
 	}
 	d := decodeOrSalvage(id, value)
+	// Callers search the snapshot for dependent objects, so it must be at least as new as the lock. A holder of a shared lock leaves the version
+	// as it is, but may have created such an object, for example a table in a schema.
+	_, isRelation := d.(Relation)
 	if snap := c.src.Snapshot().ByID(id); snap == nil || snap.Head().Version != d.Head().Version {
-		// Callers search the snapshot for dependent objects, so it must be at least as new as the lock.
-		if err := c.src.Refresh(ctx); err != nil {
-			return nil, err
-		}
+		err = c.src.Refresh(ctx)
+	} else if !isRelation && !private {
+		err = c.src.RefreshIfBehind(ctx)
 	}
-	if _, isRelation := d.(Relation); !isRelation && !private {
-		// A holder of a shared lock leaves the version as it is, but may have created a dependent object, such as a table in a schema.
-		if err := c.src.RefreshIfBehind(ctx); err != nil {
-			return nil, err
-		}
+	if err != nil {
+		return nil, err
 	}
 	if u, ok := c.src.Snapshot().ByID(id).(*Unreadable); ok {
 		return u, nil // its names are known

@@ -22,6 +22,8 @@ type Metadata struct {
 	Columns []Column
 	// Relations are the uses of tables, in the order of binding.
 	Relations []*Relation
+	// WrittenViews are the views through which the statement writes.
+	WrittenViews []catalog.ID
 	// Partitions has the partitions that the binder has included.
 	Partitions *PartitionChoice
 	// CTEs are the WITH queries in the order of their execution.

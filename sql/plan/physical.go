@@ -34,8 +34,11 @@ type Physical struct {
 	// EarlyUses is Uses without the partitions to which Root only routes rows. The execution registers each of these at its first row.
 	// It is nil if there are none, or if CallsMayWrite is set.
 	EarlyUses []catalog.UseMode
-	ReadOnly  bool
-	AsOf      expr.Expr
+	// Views and ViewUses are like Tables and Uses for the committed views among Relations (catalog.Lockable).
+	Views    []*catalog.Table
+	ViewUses []catalog.UseMode
+	ReadOnly bool
+	AsOf     expr.Expr
 	// Traits are those of all expressions of the statement.
 	Traits expr.Traits
 	// CallsMayWrite says that the statement has the trait MayWrite, or may fire triggers.
@@ -57,6 +60,19 @@ type Physical struct {
 
 	// Spare is the only part of a plan that changes. It is nil if the operators are never reused.
 	Spare *SpareOperators
+}
+
+// Locks returns the arguments of catalog.Collection.UseAs for the start of an execution. If late is set, they follow EarlyUses. The caller must
+// not modify them. The views come first, so a statement holds no table while it waits for a view.
+func (p *Physical) Locks(late bool) ([]catalog.UseMode, []*catalog.Table) {
+	uses := p.Uses
+	if late && p.EarlyUses != nil {
+		uses = p.EarlyUses
+	}
+	if len(p.Views) == 0 {
+		return uses, p.Tables
+	}
+	return slices.Concat(p.ViewUses, uses), slices.Concat(p.Views, p.Tables)
 }
 
 // MayGainFromParams reports whether a plan for particular parameters may be cheaper.
@@ -125,6 +141,7 @@ func (p *Physical) Add(step PhysStep) {
 			p.Relations = append(p.Relations, r)
 		}
 	}
+	p.Views, p.ViewUses = append(p.Views, step.Views...), append(p.ViewUses, step.ViewUses...)
 	for i, t := range step.Tables {
 		if at := slices.Index(p.Tables, t); at >= 0 {
 			p.Uses[at] = max(p.Uses[at], step.Uses[i])

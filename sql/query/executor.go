@@ -162,11 +162,12 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 		if len(ex.state.Active) > 0 {
 			ex.state.Txn.KV.FixSnapshot()
 		}
-		if ok, err := ex.lockAndTakeSnapshot(c, late, attempt); ok || err != nil {
+		takeSnapshot := func() error { return ex.state.TakeSnapshot(c.Plan, c.staleness, c.validFrom) }
+		if ok, err := ex.lockAndTakeSnapshot(c, late, attempt, takeSnapshot); ok || err != nil {
 			return c, err
 		}
 		if attempt == RetriesMax {
-			return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+			return nil, catalog.ErrBeingChanged()
 		}
 	}
 }
@@ -176,27 +177,26 @@ func (ex *Executor) EnterLate(st ast.Statement, late bool, compile func(again bo
 // and need no check.
 const snapshotsMax = 8
 
-// lockAndTakeSnapshot registers the transaction as a user of a plan's tables, and takes the snapshot. ok is false if the plan is outdated.
-// attempt is the number of earlier plans.
-func (ex *Executor) lockAndTakeSnapshot(c *Plan, late bool, attempt int) (ok bool, err error) {
-	s, uses := ex.state, c.Plan.Uses
-	if late && c.Plan.EarlyUses != nil {
-		uses = c.Plan.EarlyUses
-	}
-	if attempt < snapshotsMax {
-		if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+// lockAndTakeSnapshot registers the transaction as a user of a plan's tables and views, and calls takeSnapshot. ok is false if the plan is
+// outdated. attempt is the number of earlier plans.
+func (ex *Executor) lockAndTakeSnapshot(c *Plan, late bool, attempt int, takeSnapshot func() error) (ok bool, err error) {
+	s, renews := ex.state, attempt < snapshotsMax
+	if renews {
+		if err := takeSnapshot(); err != nil {
 			return false, err
 		}
 	}
 	waits := s.Txn.Catalog.Locks.Waited()
-	current, err := s.Txn.Catalog.UseAs(s.Ctx, uses, c.Plan.Tables)
+	modes, tables := c.Plan.Locks(late)
+	current, err := s.Txn.Catalog.UseAs(s.Ctx, modes, tables)
 	waited := s.Txn.Catalog.Locks.Waited() != waits
-	if err != nil || attempt >= snapshotsMax && !waited {
+	if err != nil || !renews && !waited {
 		return current, err
 	}
 	// As in PostgreSQL, READ COMMITTED sees what the holder of a table lock has committed. The other levels keep the earlier snapshot.
-	if waited && s.Txn.SnapshotMoves() {
-		if err := s.TakeSnapshot(c.Plan, c.staleness, c.validFrom); err != nil {
+	// The holder may also have left just after the snapshot, without a wait. A reader then counts as earlier, but a writer cannot.
+	if (waited || !c.Plan.ReadOnly) && s.Txn.SnapshotMoves() {
+		if err := takeSnapshot(); err != nil {
 			return false, err
 		}
 	}

@@ -114,26 +114,19 @@ func (h RoutinePlanner) Use(p routine.Plan, attempt int) (ok bool, err error) {
 	if h.state.Stable && slices.ContainsFunc(p.Physical().Tables, func(t *catalog.Table) bool { return h.atSnapshot(t) != t }) {
 		return false, nil // the plan was made for a later snapshot
 	}
-	s := h.state
-	s.Txn.Attempt.SnapshotTakenFor = nil
-	waits := s.Txn.Catalog.Locks.Waited()
-	if ok, err = s.Txn.Catalog.UseAs(s.Ctx, p.Physical().Uses, p.Physical().Tables); err != nil {
-		return false, err
-	}
-	ownSnapshot := !s.Stable && s.Txn.SnapshotMoves()
-	if attempt < snapshotsMax || s.Txn.Catalog.Locks.Waited() != waits {
-		// The plan must not be older than the snapshot of the query. Only here can it still be replaced, so take that snapshot now.
+	// The plan must not be older than the snapshot of the query. Only here can it still be replaced, so take that snapshot now.
+	t := &h.state.Txn
+	ownSnapshot := !h.state.Stable && t.SnapshotMoves()
+	ok, err = h.lockAndTakeSnapshot(p.(*Plan), false, attempt, func() error {
 		if ownSnapshot {
-			s.Txn.KV.StepStatement()
+			t.KV.StepStatement()
 		}
-		if fits, err := h.planner.FitsSnapshot(p.(*Plan)); !fits {
-			return false, err
-		}
+		return nil
+	})
+	if t.Attempt.SnapshotTakenFor = nil; ok && ownSnapshot {
+		t.Attempt.SnapshotTakenFor = p.Physical()
 	}
-	if ok && ownSnapshot {
-		s.Txn.Attempt.SnapshotTakenFor = p.Physical()
-	}
-	return ok, nil
+	return ok, err
 }
 
 // CheckWritable implements routine.Planner.

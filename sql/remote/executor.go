@@ -276,12 +276,8 @@ func (a *agent) run() error {
 	if err != nil {
 		return err
 	}
-	p := c.Plan
-	uses := p.Uses
-	if p.EarlyUses != nil {
-		uses = p.EarlyUses
-	}
-	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, uses, p.Tables); !ok || err != nil {
+	modes, tables := c.Plan.Locks(true)
+	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, modes, tables); !ok || err != nil {
 		return cmp.Or(err, errDeclined)
 	}
 	if s.Node.Catalog.Snapshot().Fingerprint(s.Database) != a.req.fingerprint {

@@ -36,14 +36,14 @@ const replansMax = 50
 func (x *interpreter) usable(plan func(again bool) (Plan, error)) (Plan, error) {
 	for attempt := range replansMax {
 		p, err := plan(attempt > 0)
-		if err != nil || len(p.Physical().Tables) == 0 {
+		if err != nil || len(p.Physical().Tables)+len(p.Physical().Views) == 0 {
 			return p, err
 		}
 		if ok, err := x.host.Use(p, attempt); ok || err != nil {
 			return p, err
 		}
 	}
-	return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
+	return nil, catalog.ErrBeingChanged()
 }
 
 // compile returns the usable plan of a statement for the current types of the variables, and the values of the variables. The values

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan/bind"
+	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -37,7 +38,7 @@ func (u *Runner) LockTables(st *ast.Lock) error {
 func (u *Runner) lockNamed(st *ast.Lock, level change.Level, name catalog.Name, only bool) error {
 	var tried catalog.Relation
 	var failure error
-	for {
+	for range query.RetriesMax {
 		rel, err := u.State.Catalog().ResolveRelation(u.State.Ctx, name)
 		switch {
 		case err != nil:
@@ -52,6 +53,7 @@ func (u *Runner) lockNamed(st *ast.Lock, level change.Level, name catalog.Name, 
 			return failure
 		}
 	}
+	return catalog.ErrBeingChanged()
 }
 
 // relationLocker acquires the locks for one relation of a LOCK TABLE statement.

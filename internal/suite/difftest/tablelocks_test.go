@@ -44,6 +44,8 @@ const tableLockSchema = `
 	create materialized view m as select id, v from free;
 	create unique index on m (id);
 	create sequence q;
+	create view w as select id, v from free;
+	create view outer_w as table w;
 	create function touch() returns trigger language plpgsql as 'begin return new; end';
 	create table up (id int primary key, v int);
 	create table down (id int primary key, v int references up on delete cascade on update cascade);
@@ -196,6 +198,18 @@ var lockedDDLs = []lockedDDL{
 	{sql: "alter sequence q increment 2", on: "q"},
 	{sql: "alter sequence q rename to u", on: "q"},
 	{sql: "drop sequence q", on: "q"},
+	{sql: "create or replace view w as select id, v from free where v > 0", on: "w outer_w free"},
+	{sql: "alter view w rename to u", on: "w"},
+	{sql: "alter view w rename v to u", on: "w"},
+	{sql: "alter view w alter v set default 1", on: "w"},
+	{sql: "alter view w set (security_barrier)", on: "w"},
+	{sql: "create trigger u instead of update on w for each row execute function fire()", on: "w"},
+	{sql: "create rule u as on insert to w do also notify u", on: "w"},
+	{sql: "comment on view w is 'u'", on: "w"},
+	{sql: "grant select on w to public", on: "w"},
+	{sql: "drop view w cascade", on: "w outer_w free"},
+	{sql: "create table u as table w", on: "w"},
+	{sql: "lock w in share mode", on: "w free"},
 	{sql: "refresh materialized view m", on: "m"},
 	{sql: "lock t in share update exclusive mode", on: "t r"},
 	{sql: "lock t in share mode"},

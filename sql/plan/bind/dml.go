@@ -90,6 +90,7 @@ func (b *binder) target(te *ast.TableRef, privileges uint32) (*writeTarget, erro
 		}
 		return &writeTarget{table: rel, names: rel, access: b.access(rel, privileges), role: b.role, only: te.Only}, nil
 	case *catalog.View:
+		b.md.WrittenViews = append(b.md.WrittenViews, rel.ID)
 		if rel.ID == b.instead {
 			t := rel.AsTable()
 			return &writeTarget{table: t, names: t, instead: rel, access: b.access(rel, privileges), role: b.role}, b.permitted(rel)

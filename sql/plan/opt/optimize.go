@@ -108,6 +108,12 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	for _, r := range l.Relations {
 		if t, ok := r.(*catalog.Table); ok {
 			p.Tables = append(p.Tables, t)
+		} else if v, ok := r.(*catalog.View); ok && catalog.Lockable(v) != nil {
+			mode := catalog.UseRead
+			if slices.Contains(l.Meta.WrittenViews, v.ID) {
+				mode = catalog.UseWrite
+			}
+			p.Views, p.ViewUses = append(p.Views, catalog.Lockable(v)), append(p.ViewUses, mode)
 		}
 		if t := catalog.Written(r); t != nil {
 			p.CallsMayWrite = p.CallsMayWrite || len(t.Triggers) > 0 && !l.ReadOnly

@@ -23,6 +23,9 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	for _, k := range KeptBy(d) {
 		deps = WithDependencies(deps, *k.deps)
 	}
+	if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table != 0 {
+		deps = dependOn(deps, seq.OwnedBy.Table, seq.OwnedBy.Column)
+	}
 	return deps
 }
 
@@ -107,11 +110,7 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.ID, cha
 		if old := start.ByID(h.ID); old != nil && old.Head().Version == h.Version {
 			continue
 		}
-		deps := AllDependencies(d)
-		if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table != 0 {
-			deps = dependOn(deps, seq.OwnedBy.Table, seq.OwnedBy.Column)
-		}
-		for _, dep := range deps {
+		for _, dep := range AllDependencies(d) {
 			if is, own := changes.Own(dep.ID); own && !satisfies(is, x.Node.Config.Source.Snapshot().ByID(dep.ID), dep) {
 				return false, nil
 			}

@@ -40,8 +40,19 @@ func (x *Txn) UpdateTable(id catalog.ID, update func(*catalog.Table)) error {
 	return x.Catalog.Put(x.Ctx, t)
 }
 
-// Touch writes an object again, so that it gets the present form of the types and names that it contains.
-func (x *Txn) Touch(id catalog.ID) error { return Update(x, id, func(catalog.Descriptor) {}) }
+// Touch writes an object again, so that it gets the present form of the types and names that it contains. The readers of a view can
+// keep its earlier form, so Touch does not wait for them.
+func (x *Txn) Touch(id catalog.ID) error {
+	lock := x.Mutable
+	if _, isView := x.Catalog.ByID(id).(*catalog.View); isView {
+		lock = x.Lock
+	}
+	d, err := lock(id)
+	if err != nil {
+		return err
+	}
+	return x.Catalog.Put(x.Ctx, d)
+}
 
 // PutNew gives a new object an ID and writes it.
 func (x *Txn) PutNew(d catalog.Descriptor) error {

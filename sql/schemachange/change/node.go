@@ -312,7 +312,6 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		}
 		if coll.HasChanges() {
 			s.BeforeSeparateCommit()
-			x.Attempt.start = nil
 		}
 		return nil
 	})
@@ -321,6 +320,9 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 	}
 	defer coll.Release()
 	if err == nil {
+		if s != nil && coll.HasChanges() {
+			s.attempt.start = nil
+		}
 		if warning := e.AfterCommit(ctx, coll); warning != nil && s != nil {
 			s.Notice(warning)
 		}

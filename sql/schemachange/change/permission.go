@@ -330,13 +330,13 @@ func PassOn(h *catalog.Header, owner catalog.ID) {
 	h.Grants = merged
 }
 
-// Mutable returns a copy of a descriptor for modification. It acquires a schema lock for tables and sequences, and returns an
+// Mutable returns a copy of a descriptor for modification. It acquires a schema lock for a relation, and returns an
 // error if the object no longer exists.
 func (x *Txn) Mutable(id catalog.ID) (catalog.Descriptor, error) {
 	switch x.Catalog.ByID(id).(type) {
 	case *catalog.Table:
 		return x.MutableTable(id)
-	case *catalog.Sequence:
+	case *catalog.View, *catalog.Sequence:
 		if err := x.SchemaLock(id); err != nil {
 			return nil, err
 		}

@@ -99,10 +99,26 @@ func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
 		return nil // the caller finds that the object is missing
 	}
 	old, now := was.Head(), is.Head()
-	keepsName := old.Name == now.Name && old.Schema == now.Schema
 	keepsRights := x.Owns(now) || old.Owner == now.Owner && slices.Equal(old.Grants, now.Grants)
-	if a.named[id] && !keepsName || a.authorized[id] && !keepsRights {
+	if a.named[id] && !sameName(old, now) || a.authorized[id] && !keepsRights {
 		return errConflict(x.Catalog.Txn())
+	}
+	return nil
+}
+
+func sameName(a, b *catalog.Header) bool { return a.Name == b.Name && a.Schema == b.Schema }
+
+// RequireSameNames returns an error if another transaction has dropped or renamed one of some objects during the attempt. A statement that has
+// resolved their names twice may then have found different objects.
+func (a *Attempt) RequireSameNames(x *Txn, objects []catalog.Dependency) error {
+	if a.start == nil {
+		return nil
+	}
+	now := x.Node.Config.Source.Snapshot()
+	for _, o := range objects {
+		if was, is := a.start.ByID(o.ID), now.ByID(o.ID); was != nil && (is == nil || !sameName(was.Head(), is.Head())) {
+			return errConflict(x.Catalog.Txn())
+		}
 	}
 	return nil
 }
@@ -131,4 +147,23 @@ func (a *Attempt) Read(x *Txn, t *catalog.Table) (*catalog.Table, error) {
 		return now, nil
 	}
 	return nil, ErrNoTable(t.ID)
+}
+
+// ReadAsBound locks the relations of a bound query as a reader does. The statement starts over if it has had to wait, because the holder of the
+// lock may have changed any object of the query.
+func (a *Attempt) ReadAsBound(x *Txn, relations []catalog.Relation) error {
+	var tables []*catalog.Table
+	for _, r := range relations {
+		if t := catalog.Lockable(r); t != nil {
+			tables = append(tables, t)
+		}
+	}
+	waited := x.Catalog.Locks.Waited()
+	switch current, err := x.Catalog.Use(x.Ctx, tables...); {
+	case err != nil || current && x.Catalog.Locks.Waited() == waited:
+		return err
+	case a.mayStartOver():
+		return errStartOver
+	}
+	return errConflict(x.Catalog.Txn())
 }

@@ -62,7 +62,7 @@ func (x *Txn) Changed(id catalog.ID) bool {
 // firstPause is how long the first attempt of a schema change blocks new users of a table while it waits for others.
 const firstPause = 50 * time.Millisecond
 
-// SchemaLock locks a table or sequence at the level of the mode, on all nodes. The conflicting transactions have then ended, and
+// SchemaLock locks a relation at the level of the mode, on all nodes. The conflicting transactions have then ended, and
 // new ones wait until this transaction ends. Later reads of this transaction see everything that the others have committed. If that
 // is impossible, the error is a *kv.RetryError.
 //

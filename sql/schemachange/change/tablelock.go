@@ -76,8 +76,8 @@ type locker interface {
 }
 
 // LockTable locks a table until the transaction of coll ends or rolls back to an earlier savepoint. As in PostgreSQL, conflicting
-// statements queue behind it while it waits. With noWait, it returns 55P03 instead of waiting. The strong levels also lock a view,
-// against changes and other strong locks. The caller must lock the view's tables to block its readers.
+// statements queue behind it while it waits. With noWait, it returns 55P03 instead of waiting. For a view, the caller must also
+// lock the relations that it reads.
 func (e *Node) LockTable(ctx context.Context, coll *catalog.Collection, id catalog.ID, level Level, noWait bool) error {
 	m, rel := &levels[level], coll.ByID(id)
 	if rel == nil {
@@ -185,7 +185,7 @@ func (e *Node) lockDescriptor(ctx context.Context, id catalog.ID, txn locker, st
 	return e.Config.Source.RefreshIfBehind(ctx) // a previous holder of the lock may have changed the relation
 }
 
-// committed returns the newest committed version of a table or sequence that this node knows, or nil.
+// committed returns catalog.Lockable for the newest committed version of a relation that this node knows.
 func (e *Node) committed(id catalog.ID) *catalog.Table {
 	return catalog.Lockable(e.Config.Source.Snapshot().ByID(id))
 }

@@ -220,7 +220,8 @@ func mutable(d *change.Dropper, obj catalog.Descriptor) (catalog.Descriptor, err
 	if _, ok := obj.(*catalog.Table); ok {
 		return d.Txn.MutableTable(obj.Head().ID)
 	}
-	if _, ok := d.Txn.Catalog.ByID(obj.Head().ID).(*catalog.Sequence); ok {
+	switch d.Txn.Catalog.ByID(obj.Head().ID).(type) {
+	case *catalog.View, *catalog.Sequence:
 		return d.Txn.Mutable(obj.Head().ID)
 	}
 	return d.Txn.Attempt.Mutable(d.Txn, obj.Head().ID)

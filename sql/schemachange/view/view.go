@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/plan/bind"
@@ -63,58 +62,15 @@ func bindQuery(x *change.Txn, q ast.Statement, view, kept bool) (*boundQuery, er
 	return out, nil
 }
 
-// rebindsMax limits how often schema changes can make bindAndLock bind its query again.
-const rebindsMax = 50
-
-// bindAndLock binds the query of a new table, and takes the locks for reading its tables. So the columns of the result cannot change before the
-// query runs, except through unlockedObjects.
-func bindAndLock(x *change.Txn, q *ast.Select, kept bool) (*boundQuery, error) {
-	for range rebindsMax {
-		bound, err := bindQuery(x, q, false, kept)
-		if err != nil {
-			return nil, err
-		}
-		var tables []*catalog.Table
-		for _, r := range bound.relations {
-			// The query later locks the partitions that it needs.
-			if t, ok := r.(*catalog.Table); ok && !slices.ContainsFunc(bound.relations, func(p catalog.Relation) bool { return p.Head().ID == t.Parent }) {
-				tables = append(tables, t)
-			}
-		}
-		waited := x.Catalog.Locks.Waited()
-		if ok, err := x.Catalog.Use(x.Ctx, tables...); err != nil || ok && x.Catalog.Locks.Waited() == waited {
-			return bound, err
-		}
+// lockRelations takes the locks for reading the relations of the query of a new table. So their columns cannot change before the query runs.
+// If one has changed since the query was bound, the statement starts over.
+func (q *boundQuery) lockRelations(x *change.Txn) error {
+	// The query later locks the partitions that it needs.
+	isPartition := func(r catalog.Relation) bool {
+		t, ok := r.(*catalog.Table)
+		return ok && slices.ContainsFunc(q.relations, func(p catalog.Relation) bool { return p.Head().ID == t.Parent })
 	}
-	return nil, sqlstate.New(sqlstate.ObjectInUse, "a table of the statement is being changed")
-}
-
-// unlockedObjects returns the views, functions and types of the query. No lock keeps other transactions from replacing them.
-func (q *boundQuery) unlockedObjects(x *change.Txn) (objects []catalog.Descriptor) {
-	add := func(id catalog.ID) {
-		if d := x.Catalog.ByID(id); d != nil && id >= catalog.FirstUserID && catalog.Lockable(d) == nil {
-			objects = append(objects, d)
-		}
-	}
-	for _, r := range q.relations {
-		add(r.Head().ID)
-	}
-	for _, dep := range q.deps {
-		add(dep.ID)
-	}
-	return objects
-}
-
-// requireSameNames returns an error if one of the objects has been dropped or renamed. A second binding of their query may then have found
-// another object, and returned other columns.
-func requireSameNames(x *change.Txn, objects []catalog.Descriptor) error {
-	for _, d := range objects {
-		was := d.Head()
-		if is := x.Catalog.ByID(was.ID); is == nil || is.Head().Name != was.Name || is.Head().Schema != was.Schema {
-			return &kv.RetryError{Reason: kv.RetrySerializable}
-		}
-	}
-	return nil
+	return x.Attempt.ReadAsBound(x, slices.DeleteFunc(slices.Clone(q.relations), isPartition))
 }
 
 // columns returns the result columns as columns of a view or of a table. names replaces the first names.
@@ -315,11 +271,13 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err != nil {
 		return change.WithoutPosition(err)
 	}
-	bound, err := bindAndLock(x, q, stmt.Materialized)
+	bound, err := bindQuery(x, q, false, stmt.Materialized)
 	if err != nil {
 		return err
 	}
-	unlocked := bound.unlockedObjects(x)
+	if err := bound.lockRelations(x); err != nil {
+		return err
+	}
 	if stmt.Materialized && bound.temporary {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
 	}
@@ -383,7 +341,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err := x.Session.Fill(x.Ctx, t, insert, nil); err != nil {
 		return err
 	}
-	return requireSameNames(x, unlocked)
+	return x.Attempt.RequireSameNames(x, bound.deps) // Fill has bound the query again, and no lock protects its functions and types
 }
 
 // usesParameters reports whether a bound query refers to parameters or variables of the caller. It then has another stored form
