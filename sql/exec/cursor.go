@@ -141,7 +141,9 @@ func (c *Cursor) within(fn func() (*types.Batch, error)) (b *types.Batch, err er
 	}
 	if !c.opened && !c.r.Plan.Ruled {
 		c.r.ChooseMark(c.r.writes.Hide)
-		c.r.ChooseDefinitions(false)
+		if c.err = c.r.ChooseDefinitions(false); c.err != nil {
+			return nil, c.err
+		}
 	}
 	if c.observer != nil {
 		start := time.Now()

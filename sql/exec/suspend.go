@@ -27,9 +27,8 @@ func (c *Cursor) Suspend() error {
 		}
 		return r.Canceled() // Next returns other errors
 	}
-	r.ChooseDefinitions(true)
-	if !p.UsesSnapshot() {
-		return nil
+	if err := r.ChooseDefinitions(true); err != nil || !p.UsesSnapshot() {
+		return err
 	}
 	if err := r.Txn.Settle(r.Ctx, txn.ForTimestamp); err != nil {
 		return err

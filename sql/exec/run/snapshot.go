@@ -62,16 +62,31 @@ func (r *State) HideLaterWrites() { r.ChooseMark(true) }
 
 // ChooseDefinitions chooses the catalog that the system catalogs show, before the first read. suspended says that other statements may
 // run before the execution ends.
-func (r *State) ChooseDefinitions(suspended bool) {
-	p := r.Plan
+func (r *State) ChooseDefinitions(suspended bool) error {
+	p, coll := r.Plan, r.Virtual.Catalog
+	if chosen := r.visible.definitions; chosen != nil || coll == nil {
+		if chosen != nil && suspended && p.ReadsDefinitions {
+			r.visible.definitions = chosen.Frozen()
+		}
+		return nil
+	}
+	if p.ReadsDefinitions && r.Txn.Meta().Isolation != kv.ReadCommitted {
+		if err := r.Txn.Settle(r.Ctx, txn.ForOrder); err != nil {
+			return err
+		}
+		if err := coll.Shown.Keep(r.Ctx, coll); err != nil {
+			return err
+		}
+	}
 	switch {
-	case r.visible.definitions != nil:
 	case r.Stable && r.innermost.definitions != nil:
 		r.visible.definitions = r.innermost.definitions
-	case r.Virtual.Catalog == nil:
 	case suspended && (p.ReadsDefinitions || p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession)), p.ReadsDefinitions && p.Traits.Any(expr.MayWrite):
-		r.visible.definitions = r.Virtual.Catalog.Frozen()
+		r.visible.definitions = coll.Shown.Catalog(coll).Frozen() // the transaction itself may change the catalog meanwhile
+	case p.ReadsDefinitions:
+		r.visible.definitions = coll.Shown.Catalog(coll)
 	}
+	return nil
 }
 
 // QueryCatalog returns the catalog at the snapshot of the innermost query, or nil if this is the present one.
