@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -231,11 +232,16 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
-	if commit {
-		b.srv.cfg.Schema.ExpectPrepared(b.state.Ctx, row)
+	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced
+	if commit && row.Changes {
+		if err := b.srv.cfg.Schema.ExpectPrepared(b.state.Ctx, row); err != nil {
+			return err
+		}
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, change.PreparedPeriod)
+		defer cancel()
 	}
 	defer b.state.NoteWrite()
-	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced
 	if err := b.state.Node.DB.FinishPrepared(ctx, rec, commit); err != nil {
 		if _, decided := errors.AsType[*kv.TxnAbortedError](err); decided {
 			return unknown // another session has decided the transaction in the opposite way

@@ -11,6 +11,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
 
 // TestSnapshotStaysWithItsDefinitions lets a statement wait for a row, while a schema change commits that does not wait for readers. The
@@ -20,7 +23,6 @@ func TestSnapshotStaysWithItsDefinitions(t *testing.T) {
 	for name, tc := range map[string]struct{ query, byHolder, byOther, want string }{
 		"partition":   {query: "SELECT sum(v) FROM p", byHolder: attach, want: "[[100]]"},
 		"child":       {query: "SELECT sum(v) FROM a", byHolder: "CREATE TABLE child () INHERITS (a); INSERT INTO child TABLE a; DELETE FROM ONLY a", want: "[[100]]"},
-		"view":        {query: "SELECT sum(v) FROM w", byHolder: "INSERT INTO b TABLE a; DELETE FROM a; CREATE OR REPLACE VIEW w AS TABLE b", want: "[[100]]"},
 		"function":    {query: "SELECT total()", byHolder: "INSERT INTO b TABLE a; DELETE FROM a; CREATE OR REPLACE FUNCTION total() RETURNS int8 STABLE RETURN (SELECT sum(v) FROM b)", want: "[[100]]"},
 		"a privilege": {query: "SELECT sum(v) FROM a", byHolder: "SELECT", byOther: "REVOKE readers FROM eve; INSERT INTO a VALUES (7)", want: "permission denied"},
 	} {
@@ -30,9 +32,9 @@ func TestSnapshotStaysWithItsDefinitions(t *testing.T) {
 					Simulate(t, func(t *testing.T) {
 						c, holder := startHotRow(t)
 						exec(t, holder, `CREATE TABLE p (id int, v int) PARTITION BY RANGE (id); CREATE TABLE p1 PARTITION OF p FOR VALUES FROM (0) TO (10);
-							INSERT INTO p VALUES (1, 50), (2, 50); CREATE TABLE a AS SELECT 100 AS v; CREATE TABLE b (v int); CREATE VIEW w AS TABLE a;
+							INSERT INTO p VALUES (1, 50), (2, 50); CREATE TABLE a AS SELECT 100 AS v; CREATE TABLE b (v int);
 							CREATE FUNCTION total() RETURNS int8 STABLE RETURN (SELECT sum(v) FROM a);
-							CREATE ROLE readers; CREATE ROLE eve IN ROLE readers; GRANT ALL ON hot TO eve; GRANT SELECT ON p, a, b, w TO readers`)
+							CREATE ROLE readers; CREATE ROLE eve IN ROLE readers; GRANT ALL ON hot TO eve; GRANT SELECT ON p, a, b TO readers`)
 						eve := connect(t, c, node)
 						exec(t, eve, "SET ROLE eve; SET default_transaction_isolation = '"+level+"'")
 						exec(t, holder, "BEGIN; UPDATE hot SET n = n + 1")
@@ -349,12 +351,14 @@ func TestSchemaChangeAfterLockWait(t *testing.T) {
 // definitions after the commit, but no statement may combine the new rows with the old definitions.
 func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 	for name, tc := range map[string]struct{ query, change, want string }{
-		"view":        {"SELECT sum(v) FROM w", replaceView, `^\[\[100\]\]`},
-		"in PL/pgSQL": {"SELECT ask('SELECT sum(v) FROM w')", replaceView, `^\[\[100\]\]`},
-		"in SQL":      {"SELECT total()", replaceView, `^\[\[100\]\]`},
-		"partition":   {"SELECT sum(v) FROM p", attachPartition + "; UPDATE p SET id = 12 WHERE id = 2", `^\[\[100\]\]`},
-		"prepared":    {"SELECT sum(v) FROM w", "BEGIN; " + replaceView + "; PREPARE TRANSACTION 'p'\nCOMMIT PREPARED 'p'", `^\[\[100\]\]`},
-		"privilege":   {"SELECT v FROM secret", revoke + "; " + writeSecret, `^\[\[old\]\]|permission denied`},
+		"view":         {"SELECT sum(v) FROM w", replaceView, `^\[\[100\]\]`},
+		"in PL/pgSQL":  {"SELECT ask('SELECT v FROM secret')", revoke + "; " + writeSecret, `^\[\[old\]\]|permission denied`},
+		"in SQL":       {"SELECT total()", replaceView, `^\[\[100\]\]`},
+		"large object": {"SELECT peek()", revoke + "; SELECT lo_put(7, 0, 'new')", `^\[\[old\]\]|permission denied`},
+		"partition":    {"SELECT sum(v) FROM p", attachPartition + "; UPDATE p SET id = 12 WHERE id = 2", `^\[\[100\]\]`},
+		"prepared": {"SELECT v FROM secret", "BEGIN; " + revoke + "; " + writeSecret + "; PREPARE TRANSACTION 'p'\nCOMMIT PREPARED 'p'",
+			`^\[\[old\]\]|permission denied`},
+		"privilege": {"SELECT v FROM secret", revoke + "; " + writeSecret, `^\[\[old\]\]|permission denied`},
 	} {
 		for _, level := range []string{"read committed", "serializable"} {
 			if level == "serializable" && strings.HasPrefix(name, "in ") {
@@ -364,6 +368,8 @@ func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 				Simulate(t, func(t *testing.T) {
 					c, writer := startHotRow(t)
 					exec(t, writer, storySchema)
+					exec(t, writer, `SELECT lo_from_bytea(7, 'old'); CREATE FUNCTION peek() RETURNS text STABLE SECURITY DEFINER
+						RETURN encode(lo_get(7), 'escape'); REVOKE ALL ON FUNCTION peek FROM PUBLIC; GRANT ALL ON FUNCTION peek TO readers`)
 					exec(t, writer, "ALTER SYSTEM SET max_prepared_transactions = 1")
 					c.Net.SetDelay(2*time.Millisecond, 2*time.Millisecond)
 					var wg sync.WaitGroup
@@ -384,5 +390,91 @@ func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+// TestStartingNodeExpectsCommit starts a node after the others were told to expect a commit of definitions and rows.
+func TestStartingNodeExpectsCommit(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := startHotRow(t)
+		source := func(node int) *lease.Source {
+			_, s := c.Node(node).Catalog()
+			return s.(*lease.Source)
+		}
+		require.NoError(t, c.Stop(2))
+		source(1).Expect(kv.TxnID{1}, c.Node(1).Clock().Now().Add(time.Minute))
+		require.NoError(t, c.Restart(t.Context(), 2))
+		require.True(t, source(2).ExpectsChange())
+	})
+}
+
+// TestViewStaysForTransaction replaces a view that an open transaction has read. The change must wait for this transaction.
+func TestViewStaysForTransaction(t *testing.T) {
+	for _, query := range []string{"SELECT sum(v) FROM w", "SELECT ask('SELECT sum(v) FROM w')", "SELECT total()"} {
+		for _, node := range []int{1, 2} {
+			Simulate(t, func(t *testing.T) {
+				c, reader := startHotRow(t)
+				exec(t, reader, storySchema)
+				exec(t, reader, "BEGIN; "+query)
+				other := connect(t, c, node)
+				var wg sync.WaitGroup
+				wg.Go(func() { exec(t, other, "CREATE OR REPLACE VIEW w AS SELECT 7 AS v") })
+				time.Sleep(time.Second)
+				require.Equal(t, [][]string{{"100"}}, exec(t, reader, query), query)
+				exec(t, reader, "COMMIT")
+				wg.Wait()
+				require.Equal(t, [][]string{{"7"}}, exec(t, reader, query), query)
+			})
+		}
+	}
+}
+
+// TestMigrationOfViewHasNoDeadlock lets a reader of a view wait for a migration that locks the view and its table, in either order.
+func TestMigrationOfViewHasNoDeadlock(t *testing.T) {
+	const alter, create = "ALTER TABLE a ADD n int DEFAULT 7", "CREATE OR REPLACE VIEW w AS SELECT n AS v FROM a; GRANT SELECT ON w TO eve"
+	for _, migration := range [][2]string{{alter, create}, {"DROP VIEW w", alter + "; " + create}} {
+		for _, node := range []int{1, 2} {
+			steps := []step{{"eve", "BEGIN; SELECT"}, {"holder", "BEGIN; " + migration[0]}, {"eve", "TABLE w"}, {"holder", migration[1] + "; COMMIT"}}
+			Simulate(t, func(t *testing.T) { require.Equal(t, "[[7]] <nil>", tell(t, node, "read committed", steps)) })
+		}
+	}
+}
+
+// TestCatalogsObeyIsolation lets another session change definitions after the first statement of a block. Above READ COMMITTED, the system catalogs
+// must show those of the snapshot, together with the session's own.
+func TestCatalogsObeyIsolation(t *testing.T) {
+	const (
+		list = `SELECT string_agg(relname || '.' || attname, ' ' ORDER BY relname) FROM pg_class c JOIN pg_attribute ON attrelid = c.oid
+			WHERE relname LIKE 'x_' AND attnum > 0`
+		setUp  = "CREATE TABLE x1 (a int); CREATE TABLE x2 (a int); GRANT CREATE ON SCHEMA public TO eve"
+		change = "DROP TABLE x1; ALTER TABLE x2 RENAME a TO b; CREATE TABLE x3 (a int); GRANT ALL ON x3 TO eve"
+		own    = "CREATE VIEW x5 AS TABLE x3; CREATE TEMPORARY TABLE x6 (a int); "
+	)
+	for _, tc := range []struct{ level, own, want string }{
+		{"read committed", own, "x2.b x3.a x4.a x5.a x6.a"},
+		{"repeatable read", own, "x1.a x2.a x4.a x5.a x6.a"},
+		{"serializable", "", "x1.a x2.a x4.a"}, // a schema change of its own may move its snapshot
+	} {
+		for first, query := range map[string]string{"SELECT FROM hot": "SELECT ask($$" + list + "$$)", "SELECT": list, list: list} {
+			steps := []step{{"other", setUp}, {"eve", "CREATE TEMPORARY TABLE x4 (a int)"}, {"eve", "BEGIN; " + first}, {"other", change}, {"eve", tc.own + query}}
+			Simulate(t, func(t *testing.T) {
+				require.Equal(t, "[["+tc.want+"]] <nil>", tell(t, 2, tc.level, steps), "%s after %s", tc.level, first)
+			})
+		}
+	}
+}
+
+// TestEventTriggerSeesOnlineChange reads the catalogs before and after a statement that commits in several transactions.
+func TestEventTriggerSeesOnlineChange(t *testing.T) {
+	for _, level := range []string{"repeatable read", "serializable"} {
+		Simulate(t, func(t *testing.T) {
+			_, s := startHotRow(t)
+			exec(t, s, `CREATE TABLE seen (event text, n int); CREATE FUNCTION note() RETURNS event_trigger LANGUAGE plpgsql AS
+				'BEGIN INSERT INTO seen SELECT tg_event, count(*) FROM pg_class WHERE relname = ''i''; END';
+				CREATE EVENT TRIGGER before ON ddl_command_start EXECUTE FUNCTION note(); CREATE EVENT TRIGGER after ON ddl_command_end EXECUTE FUNCTION note()`)
+			exec(t, s, "SET default_transaction_isolation = '"+level+"'")
+			exec(t, s, "CREATE INDEX CONCURRENTLY i ON hot (n)")
+			require.Equal(t, [][]string{{"ddl_command_start", "0"}, {"ddl_command_end", "1"}}, exec(t, s, "SELECT * FROM seen ORDER BY n"))
+		})
 	}
 }

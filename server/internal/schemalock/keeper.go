@@ -24,7 +24,7 @@ type keptLock struct {
 	lock *catalog.TableLock // nil until the table is locked
 }
 
-// tableIn returns the newest version of a table or sequence, or nil.
+// tableIn returns catalog.Lockable for the newest version of a relation.
 func tableIn(src *lease.Source, id catalog.ID) *catalog.Table {
 	return catalog.Lockable(src.Snapshot().ByID(id))
 }
@@ -148,7 +148,7 @@ func (m *Manager) release(id lockID) {
 
 // handleExpect handles the message that another node is about to commit changes of both the catalog and rows. It answers after the clock
 // uncertainty has passed, because this node's running statements may see commits until then.
-func (m *Manager) handleExpect(ctx context.Context, req expectRequest) (lockReply, error) {
+func (m *Manager) handleExpect(ctx context.Context, req lease.Expectation) (lockReply, error) {
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
 	}
@@ -198,7 +198,7 @@ func (m *Manager) handleDrained(ctx context.Context, req drainRequest) (lockRepl
 
 // Acquired is called when this node has just got its catalog lease, the right to use its cached catalog. Without the lease, the node may
 // have missed requests for cluster-wide table locks (schema locks). So Acquired asks all other nodes for the locks that they own, and takes
-// these locks on this node.
+// these locks on this node. It also copies the commits that they expect (lease.Source.Expect).
 //
 // Before a node takes such a table lock, it normally waits for its own transactions that use the table. Acquired need not wait. These
 // transactions began under the node's previous catalog lease, so they can no longer commit.
@@ -209,10 +209,13 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 	}
 	for _, to := range users {
 		for {
-			ids, err := peer.CallWithin[[]lockID](ctx, drainWait, m.cfg.Call, to, callOwned, peer.None{})
+			running, err := peer.CallWithin[runningChanges](ctx, drainWait, m.cfg.Call, to, callOwned, peer.None{})
 			if err == nil {
-				for _, id := range ids {
+				for _, id := range running.Locks {
 					m.keep(src, id).lockTable(src)
+				}
+				for _, e := range running.Commits {
+					src.Expect(e.Txn, e.Deadline)
 				}
 				break
 			}
@@ -225,5 +228,23 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 			_ = kv.Sleep(ctx, retryPause)
 		}
 	}
+	if len(users) > 0 { // a change may have ended between the last refresh and the answer of its node
+		if err := src.Refresh(ctx); err != nil {
+			return err
+		}
+	}
 	return m.takeUpPrepared(ctx, src)
+}
+
+// runningChanges is the reply to callOwned: the schema locks that a node owns, and the commits that it expects.
+type runningChanges struct {
+	Locks   []lockID            `json:"locks,omitempty"`
+	Commits []lease.Expectation `json:"commits,omitempty"`
+}
+
+func (m *Manager) handleOwned(context.Context, peer.None) (running runningChanges, err error) {
+	if running.Locks = m.locks.owned(); m.serving.Load() {
+		running.Commits = m.catalog.Expectations()
+	}
+	return running, nil
 }

@@ -106,7 +106,7 @@ type handler func(m *Manager, ctx context.Context, payload []byte) ([]byte, erro
 var handlers = map[string]handler{
 	callLock:    answer((*Manager).handleLock),
 	callUnlock:  answer((*Manager).handleUnlock),
-	callOwned:   answer(func(m *Manager, _ context.Context, _ peer.None) ([]lockID, error) { return m.locks.owned(), nil }),
+	callOwned:   answer((*Manager).handleOwned),
 	callStands:  answer(func(m *Manager, _ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil }),
 	callDecided: answer((*Manager).handleDecided),
 	callDrained: answer((*Manager).handleDrained),

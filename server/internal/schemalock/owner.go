@@ -146,16 +146,10 @@ func (m *Manager) Drain(ctx context.Context, users catalog.Users, w catalog.Wait
 	return err
 }
 
-// expectRequest is the request of callExpect.
-type expectRequest struct {
-	Txn      kv.TxnID      `json:"txn"`
-	Deadline hlc.Timestamp `json:"deadline"`
-}
-
 // Expect implements change.Peers.
 func (m *Manager) Expect(ctx context.Context, id kv.TxnID, deadline hlc.Timestamp) error {
 	_, err := m.atAllUsers(ctx, change.SchemaLockRequest{}, func(ctx context.Context, to keys.NodeID) error {
-		return m.drainedAt(ctx, to, 0, callExpect, expectRequest{id, deadline}, func() bool { return false })
+		return m.drainedAt(ctx, to, 0, callExpect, lease.Expectation{Txn: id, Deadline: deadline}, func() bool { return false })
 	})
 	return err
 }

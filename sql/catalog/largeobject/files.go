@@ -200,7 +200,7 @@ func (fs *Files) createLargeObject(id catalog.ID, data []byte) (types.Datum, err
 	if err != nil {
 		return types.Null, err
 	}
-	return types.NewOID(types.OID(o.ID())), o.Write(fs.state.Ctx, data, 0)
+	return types.NewOID(types.OID(o.ID())), o.Write(fs.state.Ctx, fs.state.Txn.Catalog, data, 0)
 }
 
 func (fs *Files) newLargeObject(id catalog.ID) (*Object, error) {
@@ -372,7 +372,7 @@ func (f *file) write(fs *Files, b []byte, offset int64) (int64, error) {
 	if int64(len(b))+offset > SizeMax {
 		return 0, sqlstate.New(sqlstate.InvalidParameterValue, "invalid large object write request size: %d", len(b))
 	}
-	return int64(len(b)), f.Write(fs.state.Ctx, b, offset)
+	return int64(len(b)), f.Write(fs.state.Ctx, fs.state.Txn.Catalog, b, offset)
 }
 
 func (fs *Files) seek(ec *expr.EvalContext, args []types.Datum) (types.Datum, error) {

@@ -42,7 +42,7 @@ func (fs *Files) importFile(ec *expr.EvalContext, args []types.Datum) (types.Dat
 		if err != nil {
 			return types.Null, fileError("read", path, err)
 		}
-		if err := o.Write(ec.Ctx, buf[:n], offset); err != nil {
+		if err := o.Write(ec.Ctx, fs.state.Txn.Catalog, buf[:n], offset); err != nil {
 			return types.Null, err
 		}
 		if err := ec.Canceled(); err != nil {

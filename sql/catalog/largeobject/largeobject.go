@@ -172,9 +172,10 @@ func (o *Object) load(ctx context.Context, w *window, offset, until int64) error
 	return err
 }
 
-// Write replaces the data at an offset. The object grows if necessary.
-func (o *Object) Write(ctx context.Context, b []byte, offset int64) error {
+// Write replaces the data at an offset. The object grows if necessary. coll is the catalog of the transaction.
+func (o *Object) Write(ctx context.Context, coll *catalog.Collection, b []byte, offset int64) error {
 	o.cache.changed(o.desc.ID)
+	coll.Locks.NoteLargeObjectWrite()
 	for size := int64(catalog.LargeObjectChunk); len(b) > 0; {
 		from := offset % size
 		n := min(int64(len(b)), size-from)
@@ -191,6 +192,7 @@ func (o *Object) Write(ctx context.Context, b []byte, offset int64) error {
 // Truncate sets the size of the object. New bytes are zero. coll is the catalog of the transaction.
 func (o *Object) Truncate(ctx context.Context, coll *catalog.Collection, size int64) error {
 	o.cache.changed(o.desc.ID)
+	coll.Locks.NoteLargeObjectWrite()
 	last, rest := size/catalog.LargeObjectChunk, size%catalog.LargeObjectChunk
 	if err := o.txn.Update(ctx, o.desc.ChunkKey(last), func(value []byte) []byte {
 		return o.desc.TruncateChunk(value, int(rest))

@@ -31,6 +31,23 @@ func (s *Source) Expect(id kv.TxnID, deadline hlc.Timestamp) {
 	e.count.Store(int32(len(e.deadlines)))
 }
 
+// Expectation has the arguments of a call of Expect.
+type Expectation struct {
+	Txn      kv.TxnID      `json:"txn"`
+	Deadline hlc.Timestamp `json:"deadline"`
+}
+
+// Expectations returns the commits that the node expects, in no particular order.
+func (s *Source) Expectations() (all []Expectation) {
+	e := &s.expected
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for id, deadline := range e.deadlines {
+		all = append(all, Expectation{id, deadline})
+	}
+	return all
+}
+
 // Forget ends the effect of Expect. The snapshot must have the changes of the transaction.
 func (s *Source) Forget(id kv.TxnID) {
 	s.expected.remove(func(other kv.TxnID, _ hlc.Timestamp) bool { return other == id })

@@ -21,8 +21,8 @@
 //
 // So such a transaction first tells all nodes to Expect it, and then commits above all snapshots that they have taken so far
 // (change.Node.ExpectCommit). While a node expects a commit, each new statement refreshes the catalog up to its own snapshot, and is planned
-// again if necessary (query.Planner.FitsSnapshot). The commit has a deadline, so a failed one needs no further message. ExpectCommit and
-// ExpectPrepared list the exceptions.
+// again if necessary (query.Planner.FitsSnapshot). The commit has a deadline, so a failed one needs no further message. A node that gets
+// its lease meanwhile copies the expectations of the others (Config.Acquired).
 //
 // # The two-version rule
 //

@@ -17,6 +17,9 @@ const (
 	expectedPeriod = 2 * time.Second
 	// commitTimeMin is the part of this period that must be left after all nodes have answered.
 	commitTimeMin = 500 * time.Millisecond
+	// PreparedPeriod limits COMMIT PREPARED of a schema change. A prepared transaction has no deadline for its timestamp, so the nodes expect it
+	// for long enough to outlast a fail-over.
+	PreparedPeriod = time.Minute
 )
 
 // ExpectCommit keeps statements from reading the rows of a transaction with the definitions from before it. See "Changes with rows" in
@@ -26,29 +29,25 @@ func (e *Node) ExpectCommit(ctx context.Context, coll *catalog.Collection) (dead
 	if !mustBeExpected(coll) {
 		return 0, nil
 	}
-	present, deadline, err := e.expect(ctx, coll.Locks.Holder().ID)
+	present, deadline, err := e.expect(ctx, coll.Locks.Holder().ID, expectedPeriod)
 	if err == nil && coll.Locks.MayHaveWrittenAny() {
 		coll.Txn().CommitNotBefore(present)
 	}
 	return deadline, err
 }
 
-// ExpectPrepared corresponds to ExpectCommit for COMMIT PREPARED. A prepared transaction must be able to commit, so this is best effort.
-// It does not cover a commit that takes longer than expectedPeriod, a commit in the past, or a node that does not answer.
-func (e *Node) ExpectPrepared(ctx context.Context, p *catalog.Prepared) {
-	if !p.Changes {
-		return
-	}
-	if _, _, err := e.expect(ctx, p.ID); err != nil {
-		e.Log.Warn("some nodes were not told of the commit of a prepared schema change, so they may see its rows before its definitions", "error", err)
-	}
+// ExpectPrepared corresponds to ExpectCommit for COMMIT PREPARED of a schema change. After an error, the transaction stays prepared. The caller must commit within
+// PreparedPeriod.
+func (e *Node) ExpectPrepared(ctx context.Context, p *catalog.Prepared) error {
+	_, _, err := e.expect(ctx, p.ID, takeUpTimeout+PreparedPeriod+expectedPeriod)
+	return err
 }
 
 // expect makes all nodes expect a commit up to deadline. present is above all snapshots that they have taken before.
-func (e *Node) expect(ctx context.Context, id kv.TxnID) (present, deadline hlc.Timestamp, err error) {
+func (e *Node) expect(ctx context.Context, id kv.TxnID, period time.Duration) (present, deadline hlc.Timestamp, err error) {
 	ctx, cancel := context.WithTimeout(ctx, takeUpTimeout)
 	defer cancel()
-	for period := expectedPeriod; ; period *= 2 { // a slow node can use up the period
+	for ; ; period *= 2 { // a slow node can use up the period
 		deadline = e.Config.DB.Now().Add(period)
 		e.Config.Source.Expect(id, deadline)
 		if !e.Config.Source.Alone() {
