@@ -125,6 +125,8 @@ const (
 	// SkipPartitionIndexes is a deliberate bug: a partition gets the indexes of its parent table, but without the entries for its existing
 	// rows.
 	SkipPartitionIndexes Mutation = "skip-partition-indexes"
+	// SkipRecheck is a deliberate bug: a schema change continues after a wait, although the holder of the lock has changed its object.
+	SkipRecheck Mutation = "skip-recheck"
 	// IgnoreRangeDeletions is a deliberate bug: a restore keeps rows although a later incremental backup deletes their span.
 	IgnoreRangeDeletions Mutation = "ignore-range-deletions"
 	// SkipLastChanges is a deliberate bug: a standby cluster is promoted without copying the last changes that the old primary made before

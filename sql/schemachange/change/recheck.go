@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -81,7 +82,7 @@ func (a *Attempt) noteDependent(d catalog.Descriptor) {
 // Recheck returns an error if the statement cannot continue, because another transaction has changed an object on which it relies. x has just
 // locked the object, and the node's catalog is at least as new as this lock.
 func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
-	if a.start == nil {
+	if a.start == nil || invariant.Mutated(invariant.SkipRecheck) {
 		return nil
 	}
 	was, is := a.start.ByID(id), x.Node.Config.Source.Snapshot().ByID(id)

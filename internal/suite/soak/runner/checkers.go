@@ -64,6 +64,7 @@ var checkers = []checker{
 	{"index-text", suite + "logictest", "TestTextSearchIndexAnswers", 1},
 
 	{"constraints", suite + "testcluster", "TestConstraints", 8},
+	{"schema-races", suite + "testcluster", "TestSchemaRaces", 6},
 	{"branches", suite + "testcluster", "TestBranches", 3},
 	{"decoding", suite + "testcluster", "TestDecodingUnderFaults", 2},
 	{"recovery", suite + "testcluster", "TestRecoverAtRandom", 2},
