@@ -41,6 +41,21 @@ func TestSchemaRaces(t *testing.T) {
 	})
 }
 
+// TestPastSchemaRaces runs pairs that have shown a fault, in both orders.
+func TestPastSchemaRaces(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		track := startRaceTrack(t)
+		for _, pair := range [][2]string{
+			{"DROP FUNCTION tf CASCADE", "CREATE TRIGGER trg2 BEFORE UPDATE ON p FOR EACH ROW EXECUTE FUNCTION tf()"},
+		} {
+			for i := range pair {
+				track.reset()
+				track.check(race{a: []string{pair[i]}, b: pair[1-i], node: 2, role: "NONE", level: "read committed"})
+			}
+		}
+	})
+}
+
 // race is a pair of transactions. A runs on node 1.
 type race struct {
 	a []string

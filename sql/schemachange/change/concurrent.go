@@ -26,6 +26,11 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	if seq, ok := d.(*catalog.Sequence); ok && seq.OwnedBy.Table != 0 {
 		deps = dependOn(deps, seq.OwnedBy.Table, seq.OwnedBy.Column)
 	}
+	if t := catalog.Written(d); t != nil {
+		for i := range t.Triggers {
+			deps = dependOn(deps, t.Triggers[i].Function)
+		}
+	}
 	return deps
 }
 
