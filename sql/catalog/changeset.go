@@ -8,7 +8,8 @@ type ChangeSet struct {
 	c *Collection
 	// before has the version of each object before its first change in the set. It is nil for a new object.
 	before map[ID]Descriptor
-	// Resolved receives the relations that the transaction finds by their names meanwhile, unless it is nil.
+	// Resolved receives the relations that the transaction finds by their names meanwhile, unless it is nil. For an index, it also
+	// receives the table.
 	Resolved map[ID]bool
 }
 
@@ -17,6 +18,15 @@ func WatchChanges(c *Collection) *ChangeSet {
 	s := &ChangeSet{c: c, before: map[ID]Descriptor{}}
 	c.changeSets = append(c.changeSets, s)
 	return s
+}
+
+// noteResolved adds an object to the Resolved of each set.
+func noteResolved(sets []*ChangeSet, id ID) {
+	for _, s := range sets {
+		if s.Resolved != nil {
+			s.Resolved[id] = true
+		}
+	}
 }
 
 // Close stops the additions.

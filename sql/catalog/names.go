@@ -295,11 +295,7 @@ func (c *Collection) LookupRelation(ctx context.Context, name Name) (Relation, e
 	if !ok {
 		return nil, nil // the name belongs to a type
 	}
-	for _, s := range c.changeSets {
-		if s.Resolved != nil {
-			s.Resolved[t.id] = true
-		}
-	}
+	noteResolved(c.changeSets, t.id)
 	return rel, nil
 }
 
@@ -339,6 +335,8 @@ func (c *Collection) ResolveIndex(ctx context.Context, name Name) (*Table, *Inde
 	if tbl == nil {
 		return nil, nil, nil
 	}
+	noteResolved(c.changeSets, t.table)
+	noteResolved(c.changeSets, t.id)
 	return tbl, tbl.IndexByOID(t.id), nil
 }
 

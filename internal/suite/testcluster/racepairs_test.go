@@ -47,6 +47,7 @@ func TestPastSchemaRaces(t *testing.T) {
 		track := startRaceTrack(t)
 		for _, pair := range [][2]string{
 			{"DROP FUNCTION tf CASCADE", "CREATE TRIGGER trg2 BEFORE UPDATE ON p FOR EACH ROW EXECUTE FUNCTION tf()"},
+			{"ALTER INDEX ux RENAME TO fresh", "SET ROLE eve; DROP INDEX ux"},
 		} {
 			for i := range pair {
 				track.reset()

@@ -100,8 +100,9 @@ func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
 		return nil // the caller finds that the object is missing
 	}
 	old, now := was.Head(), is.Head()
+	keepsName := sameName(old, now) && !a.renamesIndex(was, is)
 	keepsRights := x.Owns(now) || old.Owner == now.Owner && slices.Equal(old.Grants, now.Grants)
-	if a.named[id] && !sameName(old, now) || a.authorized[id] && !keepsRights {
+	if a.named[id] && !keepsName || a.authorized[id] && !keepsRights {
 		return errConflict(x.Catalog.Txn())
 	}
 	return nil
@@ -122,6 +123,21 @@ func (a *Attempt) RequireSameNames(x *Txn, objects []catalog.Dependency) error {
 		}
 	}
 	return nil
+}
+
+// renamesIndex reports whether an index that the statement has found by its name has another name in the newer version of its table.
+func (a *Attempt) renamesIndex(was, is catalog.Descriptor) bool {
+	old, wasTable := was.(*catalog.Table)
+	now, isTable := is.(*catalog.Table)
+	if !wasTable || !isTable {
+		return false
+	}
+	for ix := range now.AllIndexes {
+		if before := old.IndexByOID(ix.OID); a.named[ix.OID] && before != nil && before.Name != ix.Name {
+			return true
+		}
+	}
+	return false
 }
 
 // Mutable calls catalog.Collection.Mutable, and then Recheck.
