@@ -1,6 +1,12 @@
 package catalog
 
-import "slices"
+import (
+	"context"
+	"slices"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
 
 // ChangeSet has the objects that a transaction changes between WatchChanges and Close. Checks after a statement use it, so that
 // their cost does not depend on the earlier statements of the transaction.
@@ -59,4 +65,56 @@ func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 		return ch.desc, true
 	}
 	return nil, false
+}
+
+// KeepRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses. KeepRoles
+// reports whether the roles still exist under their names.
+//
+// It locks the name of a role instead of its descriptor, so that changes of the role's attributes and members need not wait.
+func (s *ChangeSet) KeepRoles(ctx context.Context) (bool, error) {
+	var added []ID
+	for was, is := range s.All {
+		if is != nil && !s.c.Temps().IsPrivate(is.Head().ID) {
+			had := rolesOf(was)
+			added = append(added, slices.DeleteFunc(rolesOf(is), func(id ID) bool { return slices.Contains(had, id) })...)
+		}
+	}
+	slices.Sort(added)
+	for _, id := range slices.Compact(added) {
+		if _, own := s.Own(id); own || id < FirstUserID {
+			continue
+		}
+		role, ok := s.c.ByID(id).(*Role)
+		if !ok {
+			return false, sqlstate.New(sqlstate.UndefinedObject, "role %d was concurrently dropped", id)
+		}
+		value, ok, err := s.c.txn.Get(ctx, nameKey{0, classRole, role.Name}.key(), kv.LockShare)
+		if err != nil {
+			return false, err
+		}
+		if now, err := decodeNameTarget(value); !ok || err != nil || now.id != id {
+			return false, s.c.src.Refresh(ctx)
+		}
+	}
+	return true, nil
+}
+
+// rolesOf returns the roles that an object keeps from being dropped. d may be nil.
+func rolesOf(d Descriptor) []ID {
+	if d == nil {
+		return nil
+	}
+	roles, grants := []ID{d.Head().Owner}, slices.Clone(d.Head().Grants)
+	for _, def := range DefaultsOf(d) {
+		roles, grants = append(roles, def.Role), append(grants, def.Grants...)
+	}
+	for _, g := range grants {
+		roles = append(roles, g.Grantee, g.Grantor)
+	}
+	if t, ok := d.(*Table); ok {
+		for _, p := range t.Policies {
+			roles = append(roles, p.Roles...)
+		}
+	}
+	return roles
 }

@@ -48,6 +48,9 @@ func TestPastSchemaRaces(t *testing.T) {
 		for _, pair := range [][2]string{
 			{"DROP FUNCTION tf CASCADE", "CREATE TRIGGER trg2 BEFORE UPDATE ON p FOR EACH ROW EXECUTE FUNCTION tf()"},
 			{"ALTER INDEX ux RENAME TO fresh", "SET ROLE eve; DROP INDEX ux"},
+			{"DROP ROLE idle", "GRANT SELECT ON p TO idle"},
+			{"DROP ROLE idle", "ALTER TABLE u OWNER TO idle"},
+			{"DROP ROLE idle", "ALTER POLICY pol ON t TO idle"},
 		} {
 			for i := range pair {
 				track.reset()
