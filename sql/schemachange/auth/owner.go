@@ -63,8 +63,10 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 			return sqlstate.New(sqlstate.DependentObjectsStillExist,
 				"cannot reassign ownership of objects owned by role %s because they are required by the database system", x.RoleName(role))
 		}
-		var ids []catalog.ID
-		eachOwned(x, role, func(d catalog.Descriptor) { ids = append(ids, d.Head().ID) })
+		ids, err := lockOwned(x, role)
+		if err != nil {
+			return err
+		}
 		for _, id := range ids {
 			d, err := x.Lock(id)
 			if err != nil {
@@ -100,6 +102,32 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 		}
 	}
 	return nil
+}
+
+// lockOwned locks the objects of a role, and returns their IDs. While it waits for a lock, another transaction may drop an object, give it
+// away, or add a sequence to a table. So lockOwned searches again until it finds only locked objects.
+func lockOwned(x *change.Txn, role catalog.ID) ([]catalog.ID, error) {
+	locked := map[catalog.ID]bool{}
+	for {
+		var ids []catalog.ID
+		eachOwned(x, role, func(d catalog.Descriptor) { ids = append(ids, d.Head().ID) })
+		before := len(locked)
+		for _, id := range ids {
+			if locked[id] {
+				continue
+			}
+			if _, err := x.Catalog.Mutable(x.Ctx, id); err != nil {
+				return nil, err
+			}
+			locked[id] = true
+		}
+		if len(locked) == before {
+			return ids, nil
+		}
+		if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // requireReassign returns an error if REASSIGN OWNED may not give an object to a role. As in PostgreSQL, relations and types need
