@@ -271,14 +271,15 @@ func renameSchema(x *change.Txn, stmt *ast.Rename) error {
 	if id != 0 {
 		return sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", stmt.New)
 	}
+	// SetName waits for the transactions that add objects to the schema, so it precedes the search for them.
+	if err := x.SetName(sc.ID, stmt.New); err != nil {
+		return err
+	}
 	var members []catalog.ID
 	for d := range catalog.Referring[catalog.Descriptor](x.Catalog, sc.ID) {
 		if d.Head().Schema == sc.ID {
 			members = append(members, d.Head().ID)
 		}
-	}
-	if err := x.SetName(sc.ID, stmt.New); err != nil {
-		return err
 	}
 	for _, id := range members {
 		if _, ok := x.Catalog.ByID(id).(*catalog.Type); ok { // a type contains the name of its schema (catalog.Type.SQLType)
