@@ -55,6 +55,7 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"REASSIGN OWNED BY eve TO bob", "DROP SCHEMA other"},
 			{"REASSIGN OWNED BY eve TO bob", "ALTER TABLE u OWNER TO idle"},
 			{"ALTER DOMAIN dom SET SCHEMA other", "ALTER SCHEMA other RENAME TO renamed"},
+			{"DROP TABLE u; CREATE TABLE u ()", "GRANT SELECT ON u TO idle"},
 		} {
 			for i := range pair {
 				track.reset()
