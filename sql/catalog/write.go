@@ -45,6 +45,9 @@ func (c *Collection) Mutable(ctx context.Context, id ID) (Descriptor, error) {
 		return nil, sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot change the catalog in a read-only transaction")
 	}
 	value, ok, err := c.txn.Get(ctx, c.Temps().rowKey(id), kv.LockUpdate)
+	if err == nil && !ok && c.src.Snapshot().ByID(id) != nil {
+		err = c.src.Refresh(ctx) // the caller may look for a successor of the object
+	}
 	if err != nil || !ok {
 		return nil, err
 	}
@@ -168,6 +171,9 @@ func (c *Collection) lockName(ctx context.Context, k nameKey) (ID, error) {
 		return 0, err
 	}
 	t, err := decodeNameTarget(value)
+	if known, _ := c.src.Snapshot().name(k); err == nil && known != t {
+		err = c.src.Refresh(ctx) // the caller may look up the object, which has just got this name
+	}
 	return t.id, err
 }
 

@@ -143,9 +143,6 @@ func (a *Attempt) renamesIndex(was, is catalog.Descriptor) bool {
 // Mutable calls catalog.Collection.Mutable, and then Recheck.
 func (a *Attempt) Mutable(x *Txn, id catalog.ID) (catalog.Descriptor, error) {
 	d, err := x.Catalog.Mutable(x.Ctx, id)
-	if source := x.Node.Config.Source; err == nil && d == nil && a.start != nil && source.Snapshot().ByID(id) != nil {
-		err = source.Refresh(x.Ctx) // Recheck must see that another node has dropped the object
-	}
 	if err != nil {
 		return nil, err
 	}
