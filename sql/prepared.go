@@ -423,7 +423,7 @@ func (all *preparedStatements) describeAfterLockWait(ps *preparedStatement, b *b
 // lockedTable returns a table or view of the plan that another transaction has locked against readers, or nil. It ignores the partitions that the
 // statement locks only when it routes a row there.
 func lockedTable(p *plan.Physical, own *catalog.Locks) *catalog.Table {
-	modes, tables := p.Locks(true)
+	modes, tables := p.UsesAtStart(true)
 	for i, t := range tables {
 		if modes[i] >= catalog.UseRead && own.WouldWaitToRead(t) {
 			return t

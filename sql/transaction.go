@@ -285,7 +285,7 @@ func (b *block) pushSavepoint(name string) {
 func (b *block) releaseTables(sp *session.Savepoint) {
 	locks, kept := &b.state.Txn.Catalog.Locks, sp.Uses
 	for _, p := range b.routines.Suspended() {
-		modes, tables := p.Locks(false)
+		modes, tables := p.UsesAtStart(false)
 		kept = locks.Keeping(kept, modes, tables)
 	}
 	locks.RollbackTableLocks(kept)

@@ -86,6 +86,9 @@ func (b *block) prepareAs(gid string) error {
 	if t.WroteTemporary() { // in a deferred trigger
 		return errPrepareTemporary()
 	}
+	if err := change.CheckPreparable(b.state.Txn.Catalog); err != nil {
+		return err
+	}
 	if err := t.Delete(b.state.Ctx, catalog.PreparedMarker(gid, t.ID())); err != nil {
 		return err
 	}
@@ -245,6 +248,9 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 	if err := b.state.Node.DB.FinishPrepared(ctx, rec, commit); err != nil {
 		if _, decided := errors.AsType[*kv.TxnAbortedError](err); decided {
 			return unknown // another session has decided the transaction in the opposite way
+		}
+		if ctx.Err() != nil && b.state.Ctx.Err() == nil && !kv.IsAmbiguous(err) {
+			return &kv.AmbiguousError{Cause: err} // the decision may have arrived before the end of PreparedPeriod
 		}
 		return err
 	}

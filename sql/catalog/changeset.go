@@ -67,11 +67,11 @@ func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 	return nil, false
 }
 
-// KeepRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses. KeepRoles
+// LockReferencedRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses. LockReferencedRoles
 // reports whether the roles still exist under their names.
 //
 // It locks the name of a role instead of its descriptor, so that changes of the role's attributes and members need not wait.
-func (s *ChangeSet) KeepRoles(ctx context.Context) (bool, error) {
+func (s *ChangeSet) LockReferencedRoles(ctx context.Context) (bool, error) {
 	var added []ID
 	for was, is := range s.All {
 		if is != nil && !s.c.Temps().IsPrivate(is.Head().ID) {
@@ -92,7 +92,13 @@ func (s *ChangeSet) KeepRoles(ctx context.Context) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if now, err := decodeNameTarget(value); !ok || err != nil || now.id != id {
+		var now nameTarget
+		if ok {
+			if now, err = decodeNameTarget(value); err != nil {
+				return false, err
+			}
+		}
+		if now.id != id {
 			return false, s.c.src.Refresh(ctx)
 		}
 	}
@@ -111,9 +117,14 @@ func rolesOf(d Descriptor) []ID {
 	for _, g := range grants {
 		roles = append(roles, g.Grantee, g.Grantor)
 	}
-	if t, ok := d.(*Table); ok {
-		for _, p := range t.Policies {
+	switch d := d.(type) {
+	case *Table:
+		for _, p := range d.Policies {
 			roles = append(roles, p.Roles...)
+		}
+	case *Role:
+		for _, m := range d.MemberOf {
+			roles = append(roles, m.Grantor)
 		}
 	}
 	return roles

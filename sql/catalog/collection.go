@@ -22,7 +22,7 @@ type Collection struct {
 	// Path is the search path for the Resolve and Lookup methods. The session sets it.
 	Path SearchPath
 
-	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction or of a result of Frozen. Otherwise it is nil.
+	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction, or of a result of Frozen or Shown.Catalog. Otherwise it is nil.
 	historical *Snapshot
 	// partial means that historical lacks the objects of other databases (see AllDatabases).
 	partial bool
@@ -137,7 +137,7 @@ func NewHistorical(ctx context.Context, src Source, txn Txn, database ID) (*Coll
 	return &Collection{src: src, txn: txn, historical: s, partial: true}, nil
 }
 
-// AllDatabases returns a catalog like c that has the objects of all databases. This is c itself, unless it comes from NewHistorical.
+// AllDatabases returns a catalog like c that has the objects of all databases. This is c itself, unless it was read from the past.
 func AllDatabases(ctx context.Context, c *Collection) (*Collection, error) {
 	if !c.partial || c.historical == nil {
 		return c, nil
@@ -206,7 +206,7 @@ func (c *Collection) Use(ctx context.Context, tables ...*Table) (bool, error) {
 //
 // A migration may lock a table and then replace a view of it. A reader that held the view while it waited for the table would deadlock with
 // the migration, as it does in PostgreSQL. So UseAs releases the views that this call has registered before it waits, and registers them again
-// afterwards.
+// afterwards. It then holds the table, so a second migration can still deadlock with it.
 //
 // If the data of a version are newer than the transaction's snapshot (Table.ValidFrom), UseAs moves the snapshot forward. If that
 // is impossible, the error is a *kv.RetryError.

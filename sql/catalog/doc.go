@@ -13,8 +13,10 @@
 //	Collection   the catalog as one transaction sees it: a Snapshot plus the
 //	             transaction's own uncommitted changes (collection.go, names.go)
 //
-// Every node has the whole catalog in memory. Ten thousand tables need about 20 MB. In return, name resolution, dependency
-// searches and pg_catalog never read the key space. Snapshots share their structure (copy-on-write B-trees), so the cost of a
+// Every node has the whole catalog in memory. Ten thousand tables need about 20 MB. In return, name resolution and dependency
+// searches never read the key space. Nor does pg_catalog, unless it must show definitions that have changed since a snapshot (shown.go).
+//
+// Snapshots share their structure (copy-on-write B-trees), so the cost of a
 // change is proportional to its size. Searches use an index of the IDs that each descriptor contains (references.go). An update reads only the
 // rows that have changed since the last one (update.go).
 //
@@ -29,7 +31,7 @@
 //
 // A plan is valid as long as the objects that it has read do not change (Reads). The session compares them only after
 // Source.Generation has changed, so the usual check is one atomic load. Before the session executes a
-// plan, it passes the plan's tables to Collection.UseAs. This registers the transaction as a user of these table versions until it
+// plan, it passes its tables and views to Collection.UseAs. This registers the transaction as a user of these table versions until it
 // ends. A schema change acquires a schema lock (Table.Lock), and waits for the users with which its level conflicts. The other
 // users continue with their version. Package lease extends this rule to a cluster.
 //

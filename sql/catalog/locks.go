@@ -112,7 +112,7 @@ func (l *Locks) tryBegin(t *Table, mode UseMode) bool {
 	return true
 }
 
-// endStandIns ends the uses of views and sequences, except for the first kept uses. It reports whether there were any.
+// endStandIns ends the uses of views and sequences in l.used[kept:]. It reports whether there were any.
 func (l *Locks) endStandIns(kept int) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

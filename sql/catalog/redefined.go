@@ -46,8 +46,11 @@ func (tc *typeCopies) of(c *Collection, d Descriptor) Descriptor {
 	if c.resolveTypes(own) != nil {
 		return d // the statement has dropped a type, and is about to drop its users
 	}
-	if t, ok := own.(*Table); ok {
-		t.standFor(d.(*Table), d.(*Table).ReadableFrom())
+	switch own := own.(type) {
+	case *Table:
+		own.standFor(d.(*Table), d.(*Table).ReadableFrom())
+	case *View:
+		own.lockable = d.(*View).lockable
 	}
 	tc.byOriginal.Store(d, own)
 	return own

@@ -84,6 +84,8 @@ type Rights struct {
 	// past is set if objects are those of an earlier time. Roles and privileges then come from src.
 	past *Snapshot
 	src  Source
+	// own are the changes of the transaction, which are newer than src.
+	own map[ID]*change
 }
 
 // Rights returns the roles and privileges that apply to the transaction.
@@ -91,7 +93,7 @@ func (c *Collection) Rights() Rights {
 	if c.pastRights {
 		return Rights{objects: c}
 	}
-	return Rights{c, c.historical, c.src}
+	return Rights{c, c.historical, c.src, c.changed}
 }
 
 // IsSuperuser reports whether a role is a superuser.
@@ -192,7 +194,7 @@ func (rs Rights) admin(role, group ID, through func(Membership) bool) ID {
 // been revoked must not apply to any time.
 func (rs Rights) presentRole(id ID) *Role {
 	d := rs.objects.ByID(id)
-	if rs.past != nil && (d == nil || rs.past.ByID(id) != nil) {
+	if rs.past != nil && rs.own[id] == nil && (d == nil || rs.past.ByID(id) != nil) {
 		d = rs.src.Snapshot().ByID(id)
 	}
 	r, _ := d.(*Role)
@@ -202,7 +204,7 @@ func (rs Rights) presentRole(id ID) *Role {
 // latest returns the present version of an object in a catalog of the past. It returns d itself in other catalogs, and if the
 // object no longer exists.
 func (rs Rights) latest(d Descriptor) Descriptor {
-	if rs.past != nil {
+	if rs.past != nil && rs.own[d.Head().ID] == nil {
 		if now := rs.src.Snapshot().ByID(d.Head().ID); now != nil && now.DescKind() == d.DescKind() {
 			return now
 		}

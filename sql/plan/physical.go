@@ -62,9 +62,9 @@ type Physical struct {
 	Spare *SpareOperators
 }
 
-// Locks returns the arguments of catalog.Collection.UseAs for the start of an execution. If late is set, they follow EarlyUses. The caller must
-// not modify them. The views come first, so a statement holds no table while it waits for a view.
-func (p *Physical) Locks(late bool) ([]catalog.UseMode, []*catalog.Table) {
+// UsesAtStart returns the arguments of catalog.Collection.UseAs for the start of an execution. If late is set, they follow EarlyUses. The caller must
+// not modify them. As in PostgreSQL, the views come first.
+func (p *Physical) UsesAtStart(late bool) ([]catalog.UseMode, []*catalog.Table) {
 	uses := p.Uses
 	if late && p.EarlyUses != nil {
 		uses = p.EarlyUses

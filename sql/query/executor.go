@@ -187,14 +187,15 @@ func (ex *Executor) lockAndTakeSnapshot(c *Plan, late bool, attempt int, takeSna
 		}
 	}
 	waits := s.Txn.Catalog.Locks.Waited()
-	modes, tables := c.Plan.Locks(late)
+	modes, tables := c.Plan.UsesAtStart(late)
 	current, err := s.Txn.Catalog.UseAs(s.Ctx, modes, tables)
 	waited := s.Txn.Catalog.Locks.Waited() != waits
 	if err != nil || !renews && !waited {
 		return current, err
 	}
 	// As in PostgreSQL, READ COMMITTED sees what the holder of a table lock has committed. The other levels keep the earlier snapshot.
-	// The holder may also have left just after the snapshot, without a wait. A reader then counts as earlier, but a writer cannot.
+	// The holder may also commit between the snapshot and UseAs, so that UseAs does not wait. A read-only statement is then ordered before the
+	// holder. A statement that writes must see the holder's rows.
 	if (waited || !c.Plan.ReadOnly) && s.Txn.SnapshotMoves() {
 		if err := takeSnapshot(); err != nil {
 			return false, err

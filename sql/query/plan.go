@@ -93,9 +93,9 @@ type sharedStatement struct {
 	constants []expr.Expr
 }
 
-// Superseded reports whether a table of a plan has a newer version.
+// Superseded reports whether a table or view of a plan has a newer version.
 func Superseded(p *plan.Physical) bool {
-	return slices.ContainsFunc(p.Tables, (*catalog.Table).Superseded)
+	return slices.ContainsFunc(p.Tables, (*catalog.Table).Superseded) || slices.ContainsFunc(p.Views, (*catalog.Table).Superseded)
 }
 
 // ResultColumns describes the result of a plan for the client. It returns nil if there is no result.

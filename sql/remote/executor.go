@@ -276,7 +276,7 @@ func (a *agent) run() error {
 	if err != nil {
 		return err
 	}
-	modes, tables := c.Plan.Locks(true)
+	modes, tables := c.Plan.UsesAtStart(true)
 	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, modes, tables); !ok || err != nil {
 		return cmp.Or(err, errDeclined)
 	}

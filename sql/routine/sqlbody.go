@@ -95,7 +95,7 @@ func (r *Runner) runToLast(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 		s, p, err := r.use(f, b, i, args, 0)
 		for attempt := 1; p == nil && err == nil; attempt++ { // an object has changed since the statement was planned
 			if attempt == replansMax {
-				return nil, nil, sqlstate.New(sqlstate.ObjectInUse, "a table of function %q is being changed", f.Name)
+				return nil, nil, catalog.ErrBeingChanged()
 			}
 			clear(r.cached.bodies)
 			if err := r.checkArguments(f, c); err != nil {

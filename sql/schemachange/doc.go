@@ -9,7 +9,7 @@
 //
 // # Schema locks
 //
-// A statement that changes a table or sequence acquires a schema lock. Its level is that of PostgreSQL (change.Level). The default is
+// A statement that changes a table, view or sequence acquires a schema lock. Its level is that of PostgreSQL (change.Level). The default is
 // ACCESS EXCLUSIVE, and table/alteractions.go has the levels of ALTER TABLE. change.Txn.SchemaLock has these steps:
 //
 //  1. It waits for the transactions that use the table in a conflicting mode. It blocks nobody meanwhile.

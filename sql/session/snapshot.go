@@ -60,7 +60,7 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 		return err
 	}
 	// This node may not know a change that has committed, but is not acknowledged yet.
-	// A list of objects must have all that the snapshot has. At the other levels, catalog.Shown.Keep ensures this.
+	// A list of objects must have all that the snapshot has. At the other levels, catalog.Shown ensures this.
 	if p.ReadsDefinitions && age <= 0 && s.Txn.AsOf == 0 && s.Txn.SnapshotMoves() {
 		return s.Node.Catalog.Sync(s.Ctx)
 	}

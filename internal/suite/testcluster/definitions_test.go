@@ -448,7 +448,7 @@ func TestCatalogsObeyIsolation(t *testing.T) {
 			WHERE relname LIKE 'x_' AND attnum > 0`
 		setUp  = "CREATE TABLE x1 (a int); CREATE TABLE x2 (a int); GRANT CREATE ON SCHEMA public TO eve"
 		change = "DROP TABLE x1; ALTER TABLE x2 RENAME a TO b; CREATE TABLE x3 (a int); GRANT ALL ON x3 TO eve"
-		own    = "CREATE VIEW x5 AS TABLE x3; CREATE TEMPORARY TABLE x6 (a int); "
+		own    = "CREATE VIEW x5 AS SELECT 1 AS a; CREATE TEMPORARY TABLE x6 (a int); "
 	)
 	for _, tc := range []struct{ level, own, want string }{
 		{"read committed", own, "x2.b x3.a x4.a x5.a x6.a"},
@@ -462,6 +462,50 @@ func TestCatalogsObeyIsolation(t *testing.T) {
 			})
 		}
 	}
+}
+
+// TestCatalogsBesideOwnChanges combines the snapshot of a block with its own changes, and with other ways to read definitions.
+func TestCatalogsBesideOwnChanges(t *testing.T) {
+	const (
+		setUp = `GRANT CREATE ON SCHEMA public TO eve; SET ROLE eve; CREATE TYPE old AS (a int); CREATE TABLE typed OF old; CREATE VIEW v AS SELECT 1 AS n;
+			CREATE TABLE own (); CREATE FUNCTION lists(t name) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN EXISTS (SELECT FROM pg_class WHERE relname = t); END';
+			RESET ROLE`
+		count    = "; SELECT count(*) > 0 FROM information_schema.tables"
+		conflict = "could not serialize"
+	)
+	for _, tc := range []struct{ other, own, want string }{
+		{"CREATE TYPE new AS (a int)", "CREATE TABLE t OF new" + count, conflict},
+		{"DROP TABLE typed", "DROP TYPE old" + count, conflict},
+		{"ALTER TABLE own ADD a int", "COMMENT ON TABLE own IS 'c'" + count, conflict},
+		{"CREATE TABLE new ()", "DROP TYPE old CASCADE; ALTER TABLE own ADD a int" + count, `\[t\]`},
+		{"CREATE TABLE new ()", "CREATE TEMPORARY TABLE t (); SELECT table_type FROM information_schema.tables WHERE table_name = 't'", "LOCAL TEMPORARY"},
+		{"CREATE TABLE new ()", "ALTER TABLE own OWNER TO eve; REVOKE ALL ON own FROM eve; SELECT has_table_privilege(oid, 'SELECT') FROM pg_class WHERE relname = 'own'", `\[f\]`},
+		{"CREATE TABLE new ()", "DECLARE c CURSOR FOR SELECT lists('new'); FETCH c", `\[f\]`},
+		{"CREATE OR REPLACE VIEW v AS SELECT 2 AS n", "SELECT pg_get_viewdef('v')", "SELECT 1"},
+	} {
+		for _, first := range []string{"SELECT", "SELECT FROM pg_class"} {
+			steps := []step{{"other", setUp}, {"eve", "BEGIN; " + first}, {"other", tc.other}, {"eve", tc.own}}
+			Simulate(t, func(t *testing.T) {
+				require.Regexp(t, tc.want, tell(t, 2, "repeatable read", steps), "%s; %s", first, tc.own)
+			})
+		}
+	}
+	Simulate(t, func(t *testing.T) {
+		const list = "BEGIN; CREATE ROLE r; GRANT SELECT ON hot TO r; SET ROLE r; SELECT table_name FROM information_schema.tables WHERE table_schema = 'public'"
+		_, s := startHotRow(t)
+		require.Equal(t, [][]string{{"hot"}}, exec(t, s, list))
+	})
+}
+
+// TestLatePreparedChangeIsRefused prepares a transaction that might commit in the past, below plans with the old privileges.
+func TestLatePreparedChangeIsRefused(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		_, s := startHotRow(t)
+		exec(t, s, storySchema)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 1")
+		_, err := s.Exec(t.Context(), "BEGIN ISOLATION LEVEL SERIALIZABLE; "+revoke+"; "+writeSecret+"; PREPARE TRANSACTION 'p'")
+		require.Equal(t, "0A000", SQLState(err))
+	})
 }
 
 // TestEventTriggerSeesOnlineChange reads the catalogs before and after a statement that commits in several transactions.

@@ -209,7 +209,7 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 	}
 	for _, to := range users {
 		for {
-			running, err := peer.CallWithin[runningChanges](ctx, drainWait, m.cfg.Call, to, callOwned, peer.None{})
+			running, err := peer.CallWithin[runningChanges](ctx, drainWait, m.cfg.Call, to, callRunning, peer.None{})
 			if err == nil {
 				for _, id := range running.Locks {
 					m.keep(src, id).lockTable(src)
@@ -236,13 +236,13 @@ func (m *Manager) Acquired(ctx context.Context, src *lease.Source) error {
 	return m.takeUpPrepared(ctx, src)
 }
 
-// runningChanges is the reply to callOwned: the schema locks that a node owns, and the commits that it expects.
+// runningChanges is the reply to callRunning: the schema locks that a node owns, and the commits that it expects.
 type runningChanges struct {
 	Locks   []lockID            `json:"locks,omitempty"`
 	Commits []lease.Expectation `json:"commits,omitempty"`
 }
 
-func (m *Manager) handleOwned(context.Context, peer.None) (running runningChanges, err error) {
+func (m *Manager) handleRunning(context.Context, peer.None) (running runningChanges, err error) {
 	if running.Locks = m.locks.owned(); m.serving.Load() {
 		running.Commits = m.catalog.Expectations()
 	}

@@ -91,7 +91,7 @@ func (m *Manager) CatalogUsers(ctx context.Context, src *lease.Source) ([]keys.N
 const (
 	callLock    = "catalog.fence"
 	callUnlock  = "catalog.unfence"
-	callOwned   = "catalog.fences"
+	callRunning = "catalog.fences"
 	callStands  = "catalog.fence.stands"
 	callDecided = "catalog.decided"
 	callDrained = "catalog.drained"
@@ -106,7 +106,7 @@ type handler func(m *Manager, ctx context.Context, payload []byte) ([]byte, erro
 var handlers = map[string]handler{
 	callLock:    answer((*Manager).handleLock),
 	callUnlock:  answer((*Manager).handleUnlock),
-	callOwned:   answer((*Manager).handleOwned),
+	callRunning: answer((*Manager).handleRunning),
 	callStands:  answer(func(m *Manager, _ context.Context, id lockID) (bool, error) { return m.locks.owns(id), nil }),
 	callDecided: answer((*Manager).handleDecided),
 	callDrained: answer((*Manager).handleDrained),

@@ -21,7 +21,8 @@ import (
 //
 // A mark makes the transaction keep the writes that later ones replace. So an execution takes one only if a later write is possible.
 //
-// The catalog shows only its present state. So an execution keeps a copy of it, if definitions can change before it reads them.
+// A query of the system catalogs keeps one version of the catalog (catalog.Shown). An execution also copies the transaction's own changes of the
+// catalog, if they can change before it reads them.
 
 // Visible is the part of a snapshot that a query passes on to its stable functions.
 type Visible struct {
@@ -62,7 +63,7 @@ func (r *State) HideLaterWrites() { r.ChooseMark(true) }
 
 // ChooseDefinitions chooses the catalog that the system catalogs show, before the first read. suspended says that other statements may
 // run before the execution ends.
-func (r *State) ChooseDefinitions(suspended bool) error {
+func (r *State) ChooseDefinitions(suspended bool) (err error) {
 	p, coll := r.Plan, r.Virtual.Catalog
 	if chosen := r.visible.definitions; chosen != nil || coll == nil {
 		if chosen != nil && suspended && p.ReadsDefinitions {
@@ -74,19 +75,25 @@ func (r *State) ChooseDefinitions(suspended bool) error {
 		if err := r.Txn.Settle(r.Ctx, txn.ForOrder); err != nil {
 			return err
 		}
-		if err := coll.Shown.Keep(r.Ctx, coll); err != nil {
+		if err := coll.Shown.PinToSnapshot(r.Ctx, coll); err != nil {
 			return err
 		}
 	}
+	// The transaction itself may change the catalog before the execution has read it.
+	mayChange := suspended && p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession) || p.ReadsDefinitions && (suspended || p.Traits.Any(expr.MayWrite))
 	switch {
 	case r.Stable && r.innermost.definitions != nil:
-		r.visible.definitions = r.innermost.definitions
-	case suspended && (p.ReadsDefinitions || p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession)), p.ReadsDefinitions && p.Traits.Any(expr.MayWrite):
-		r.visible.definitions = coll.Shown.Catalog(coll).Frozen() // the transaction itself may change the catalog meanwhile
-	case p.ReadsDefinitions:
-		r.visible.definitions = coll.Shown.Catalog(coll)
+		coll = r.innermost.definitions
+	case mayChange:
+		coll = coll.Frozen()
+	case !p.ReadsDefinitions:
+		return nil
 	}
-	return nil
+	if p.ReadsDefinitions {
+		coll, err = r.Virtual.Catalog.Shown.Catalog(coll)
+	}
+	r.visible.definitions = coll
+	return err
 }
 
 // QueryCatalog returns the catalog at the snapshot of the innermost query, or nil if this is the present one.

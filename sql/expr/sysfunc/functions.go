@@ -44,7 +44,14 @@ func (c *call) id(i int) catalog.ID { return catalog.ID(c.args[i].OID()) }
 func (c *call) flag(i int) bool { return i < len(c.args) && c.args[i].Bool() }
 
 // rules returns the catalog for the queries of views and rules. PostgreSQL reads only these at the snapshot of the calling query.
-func (c *call) rules() *catalog.Collection { return cmp.Or(c.host.QueryCatalog(), c.coll) }
+func (c *call) rules() (*catalog.Collection, error) {
+	if catalog.ControlOf(c.coll.Txn()).KeepsSnapshot() {
+		if err := c.coll.Shown.PinToSnapshot(c.ec.Ctx, c.coll); err != nil {
+			return nil, err
+		}
+	}
+	return c.coll.Shown.Catalog(cmp.Or(c.host.QueryCatalog(), c.coll))
+}
 
 func (c *call) definitions() Definitions { return Definitions{c.host} }
 func (c *call) names() Names             { return Names{c.host} }
@@ -129,7 +136,11 @@ var functions = map[string]body{
 		return textOr(system.TriggerDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	}),
 	"pg_get_ruledef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
-		return textOr(system.RuleDef(c.ec.Ctx, c.rules(), c.coll, c.definitions(), c.id(0), c.flag(1)))
+		rules, err := c.rules()
+		if err != nil {
+			return null, err
+		}
+		return textOr(system.RuleDef(c.ec.Ctx, rules, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	}),
 	"pg_get_indexdef(oid) (oid, int4, bool) returns text": printsSQL((*call).indexDef),
 
@@ -403,8 +414,12 @@ func (c *call) viewDef() (types.Datum, error) {
 		}
 		id = catalog.ID(oid)
 	}
-	v, ok := c.rules().ByID(id).(*catalog.View)
-	if t, is := c.rules().ByID(id).(*catalog.Table); is && t.Materialized() {
+	rules, err := c.rules()
+	if err != nil {
+		return null, err
+	}
+	v, ok := rules.ByID(id).(*catalog.View)
+	if t, is := rules.ByID(id).(*catalog.Table); is && t.Materialized() {
 		v, ok = t.AsView(), true
 	}
 	if ok && c.coll.ByID(id) != nil {

@@ -325,12 +325,6 @@ func RenameRole(x *change.Txn, stmt *ast.Rename) error {
 			return err
 		}
 	}
-	// Without this lock, the commit would wait for the transactions that use the old name (catalog.ChangeSet.KeepRoles).
-	if id, err := x.Catalog.RoleTaken(x.Ctx, role.Name); err != nil {
-		return err
-	} else if id != role.ID {
-		return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", role.Name)
-	}
 	id, err := x.Catalog.RoleTaken(x.Ctx, stmt.New)
 	switch {
 	case err != nil:
@@ -343,6 +337,12 @@ func RenameRole(x *change.Txn, stmt *ast.Rename) error {
 	}
 	if role.ID == catalog.RoleRoot {
 		return errLocksOutRoot("rename")
+	}
+	// Lock the old name now. The commit deletes it, and would otherwise wait for the transactions that refer to the role (LockReferencedRoles).
+	if id, err = x.Catalog.RoleTaken(x.Ctx, role.Name); err != nil {
+		return err
+	} else if id != role.ID {
+		return sqlstate.New(sqlstate.UndefinedObject, "role %q does not exist", role.Name)
 	}
 	return x.SetName(role.ID, stmt.New)
 }

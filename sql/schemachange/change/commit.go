@@ -17,8 +17,8 @@ const (
 	expectedPeriod = 2 * time.Second
 	// commitTimeMin is the part of this period that must be left after all nodes have answered.
 	commitTimeMin = 500 * time.Millisecond
-	// PreparedPeriod limits COMMIT PREPARED of a schema change. A prepared transaction has no deadline for its timestamp, so the nodes expect it
-	// for long enough to outlast a fail-over.
+	// PreparedPeriod limits COMMIT PREPARED of a schema change, because a prepared transaction has no deadline for its timestamp. If it were too
+	// short, a fail-over would fail the commit. After a failed commit, all statements refresh the catalog for about this long.
 	PreparedPeriod = time.Minute
 )
 
@@ -36,8 +36,18 @@ func (e *Node) ExpectCommit(ctx context.Context, coll *catalog.Collection) (dead
 	return deadline, err
 }
 
-// ExpectPrepared corresponds to ExpectCommit for COMMIT PREPARED of a schema change. After an error, the transaction stays prepared. The caller must commit within
-// PreparedPeriod.
+// CheckPreparable refuses a transaction that ExpectPrepared cannot protect. A prepared SERIALIZABLE transaction may commit in the past, below
+// the snapshots of statements that have their plans already.
+func CheckPreparable(coll *catalog.Collection) error {
+	if coll.MayCommitInPast() && coll.Locks.MayHaveWrittenAny() && mustBeExpected(coll) {
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a SERIALIZABLE transaction that has changed both rows and existing definitions").
+			WithHint("Use REPEATABLE READ, or change the definitions in a separate transaction.")
+	}
+	return nil
+}
+
+// ExpectPrepared corresponds to ExpectCommit for COMMIT PREPARED of a schema change. After an error, the transaction stays prepared. The
+// caller must commit within PreparedPeriod.
 func (e *Node) ExpectPrepared(ctx context.Context, p *catalog.Prepared) error {
 	_, _, err := e.expect(ctx, p.ID, takeUpTimeout+PreparedPeriod+expectedPeriod)
 	return err

@@ -166,9 +166,9 @@ func (a *Attempt) Read(x *Txn, t *catalog.Table) (*catalog.Table, error) {
 	return nil, ErrNoTable(t.ID)
 }
 
-// ReadAsBound locks the relations of a bound query as a reader does. The statement starts over if it has had to wait, because the holder of the
+// LockBoundRelations locks the relations of a bound query as a reader does. The statement starts over if it has had to wait, because the holder of the
 // lock may have changed any object of the query.
-func (a *Attempt) ReadAsBound(x *Txn, relations []catalog.Relation) error {
+func (a *Attempt) LockBoundRelations(x *Txn, relations []catalog.Relation) error {
 	var tables []*catalog.Table
 	for _, r := range relations {
 		if t := catalog.Lockable(r); t != nil {

@@ -70,7 +70,7 @@ func (q *boundQuery) lockRelations(x *change.Txn) error {
 		t, ok := r.(*catalog.Table)
 		return ok && slices.ContainsFunc(q.relations, func(p catalog.Relation) bool { return p.Head().ID == t.Parent })
 	}
-	return x.Attempt.ReadAsBound(x, slices.DeleteFunc(slices.Clone(q.relations), isPartition))
+	return x.Attempt.LockBoundRelations(x, slices.DeleteFunc(slices.Clone(q.relations), isPartition))
 }
 
 // columns returns the result columns as columns of a view or of a table. names replaces the first names.
