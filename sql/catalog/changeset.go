@@ -67,10 +67,8 @@ func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 	return nil, false
 }
 
-// LockReferencedRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses. LockReferencedRoles
-// reports whether the roles still exist under their names.
-//
-// It locks the name of a role instead of its descriptor, so that changes of the role's attributes and members need not wait.
+// LockReferencedRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses.
+// The result is false if a role has been renamed or dropped.
 func (s *ChangeSet) LockReferencedRoles(ctx context.Context) (bool, error) {
 	var added []ID
 	for was, is := range s.All {
@@ -79,27 +77,34 @@ func (s *ChangeSet) LockReferencedRoles(ctx context.Context) (bool, error) {
 			added = append(added, slices.DeleteFunc(rolesOf(is), func(id ID) bool { return slices.Contains(had, id) })...)
 		}
 	}
-	slices.Sort(added)
-	for _, id := range slices.Compact(added) {
-		if _, own := s.Own(id); own || id < FirstUserID {
+	return roleLocks{s.c}.share(ctx, added)
+}
+
+// roleLocks keeps roles from being dropped. It locks the name of a role instead of its descriptor, so that changes of the role's attributes and
+// members need not wait.
+type roleLocks struct{ c *Collection }
+
+// share locks roles until the transaction ends, and reports whether they still exist under their names. It reorders ids.
+func (l roleLocks) share(ctx context.Context, ids []ID) (bool, error) {
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		if id < FirstUserID || l.c.changed[id] != nil {
 			continue
 		}
-		role, ok := s.c.ByID(id).(*Role)
+		role, ok := l.c.ByID(id).(*Role)
 		if !ok {
 			return false, sqlstate.New(sqlstate.UndefinedObject, "role %d was concurrently dropped", id)
 		}
-		value, ok, err := s.c.txn.Get(ctx, nameKey{0, classRole, role.Name}.key(), kv.LockShare)
+		value, ok, err := l.c.txn.Get(ctx, nameKey{0, classRole, role.Name}.key(), kv.LockShare)
+		var now nameTarget
+		if ok && err == nil {
+			now, err = decodeNameTarget(value)
+		}
 		if err != nil {
 			return false, err
 		}
-		var now nameTarget
-		if ok {
-			if now, err = decodeNameTarget(value); err != nil {
-				return false, err
-			}
-		}
 		if now.id != id {
-			return false, s.c.src.Refresh(ctx)
+			return false, l.c.src.Refresh(ctx)
 		}
 	}
 	return true, nil

@@ -34,11 +34,12 @@ type LargeObjects struct {
 		NewID(context.Context) (ID, error)
 		initialGrants(Descriptor) []Grant
 	}
+	roles roleLocks
 }
 
 // LargeObjects returns the large objects of the current database.
 func (c *Collection) LargeObjects() LargeObjects {
-	return LargeObjects{c.db, c.txn, c.Path.Database, c}
+	return LargeObjects{c.db, c.txn, c.Path.Database, c, roleLocks{c}}
 }
 
 // In returns the same objects, as another view of the transaction shows them.
@@ -131,8 +132,13 @@ func (lo LargeObjects) Create(ctx context.Context, id, owner ID) (*LargeObject, 
 	}
 }
 
-// Put stores a changed large object.
+// Put stores a changed large object. It keeps its owner and grantees from being dropped meanwhile.
 func (lo LargeObjects) Put(ctx context.Context, o *LargeObject) error {
+	if exist, err := lo.roles.share(ctx, rolesOf(o)); err != nil {
+		return err
+	} else if !exist {
+		return &kv.RetryError{Reason: kv.RetrySerializable}
+	}
 	return lo.txn.Put(ctx, largeObjectKey(o.Database, o.ID), EncodeDescriptor(o))
 }
 

@@ -7,7 +7,8 @@ import (
 	"github.com/spanlite/spanlite/kv"
 )
 
-// Shown decides which definitions the system catalogs show to one transaction. The zero value shows the present ones.
+// Shown decides which definitions the system catalogs show to one transaction, or to one query at READ COMMITTED. The zero value shows
+// the present ones.
 //
 // Statements use the present definitions, whatever their snapshot is. But a query of the system catalogs reads definitions as rows, so it must
 // obey the isolation level. For example, pg_dump lists the tables at REPEATABLE READ. It must not find a table that is newer than its snapshot,
@@ -57,6 +58,9 @@ func (s *Shown) PinToSnapshot(ctx context.Context, c *Collection) error {
 // The transaction's changes may build on definitions that are newer than its snapshot, for example a table of a type that another transaction
 // has just created. No consistent catalog exists then, and the error is a *kv.RetryError.
 func (s *Shown) Catalog(c *Collection) (*Collection, error) {
+	if c.historical != nil && (s.kept == nil || s.kept == c.historical) {
+		return c, nil
+	}
 	d := Unrecorded(c)
 	if d.historical = c.snapshot(); s.kept != nil {
 		if s.conflicts(c) {

@@ -127,9 +127,10 @@ func waitEvent(a *observe.Activity, waits []observe.WaitInfo) (kind, event strin
 	return "", ""
 }
 
-// MayRead implements system.Host.
+// MayRead implements system.Host. t may belong to an earlier snapshot, but statistics show the present rows. So the present version decides.
 func (s *Session) MayRead(t *catalog.Table, num catalog.AttNum) bool {
-	return s.Access.MaySelect(t, num) && !s.Access.HidesRows(t)
+	t = s.State.Catalog().Table(t.ID)
+	return t != nil && s.Access.MaySelect(t, num) && !s.Access.HidesRows(t)
 }
 
 // ReplicationSlots implements system.Host.

@@ -200,6 +200,8 @@ var lockedDDLs = []lockedDDL{
 	{sql: "drop sequence q", on: "q"},
 	{sql: "create or replace view w as select id, v from free where v > 0", on: "w outer_w free"},
 	{sql: "alter view w rename to u", on: "w"},
+	{sql: "alter view w owner to pg_monitor", on: "w"},
+	{sql: "create table u (like w)", on: "w"},
 	{sql: "alter view w rename v to u", on: "w"},
 	{sql: "alter view w alter v set default 1", on: "w"},
 	{sql: "alter view w set (security_barrier)", on: "w"},

@@ -269,6 +269,18 @@ func TestPlanFitsSnapshot(t *testing.T) {
 		"CREATE TABLE AS after a new view": {[]string{committed}, append(
 			afterLock("w", "CREATE TEMPORARY TABLE x AS TABLE w", "DROP VIEW w; CREATE VIEW w AS SELECT 1.5 AS n FROM a; GRANT SELECT ON w TO eve"),
 			step{"eve", "SELECT to_json(x) FROM x"}), `\{"n":1.5\}`},
+		"CREATE TABLE AS in a block after a table lock": {[]string{committed}, append(
+			afterLock("secret", "BEGIN; CREATE TEMPORARY TABLE x AS TABLE secret", writeSecret), step{"eve", "SELECT v FROM x"}), `\[new\]`},
+		"a materialized view after a refresh": {[]string{repeatable, serializable}, []step{
+			{"other", "CREATE MATERIALIZED VIEW m AS TABLE a; GRANT SELECT ON m TO eve"}, {"eve", "BEGIN; SELECT"},
+			{"other", "REFRESH MATERIALIZED VIEW m"}, {"eve", "TABLE m"}}, `\[\[100\]\]|could not serialize`},
+		"catalogs and rows after a wait": {[]string{committed}, []step{
+			{"eve", "SELECT pg_sleep(2), (SELECT count(*) FROM pg_class WHERE relname = 'x'), n FROM hot"}, {"other", "CREATE TABLE x ()"}}, ` 0 0\]`},
+		"an existing role beside a grant": {[]string{committed}, []step{
+			{"other", "ALTER ROLE eve CREATEROLE"}, {"holder", "BEGIN; GRANT SELECT ON near TO readers"}, {"eve", "CREATE ROLE readers"}}, "already exists"},
+		"a dropped role beside a new large object": {[]string{committed}, []step{
+			{"other", "ALTER ROLE eve CREATEROLE; CREATE ROLE r; GRANT r TO eve WITH ADMIN OPTION"},
+			{"holder", "BEGIN; SET LOCAL ROLE r; SELECT lo_create(7)"}, {"eve", "DROP ROLE r"}, {"holder", "COMMIT"}}, "objects depend on it"},
 		"Parse beside ADD COLUMN": {[]string{committed}, []step{
 			{"holder", "BEGIN; ALTER TABLE secret ADD n int DEFAULT 7"}, {"eve, extended", "TABLE secret"}, {"holder", "COMMIT"}}, `^\[1 old 7\]$`},
 		"a privilege while a function's query starts over": {[]string{committed}, []step{
@@ -358,6 +370,7 @@ func TestRowsArriveWithTheirDefinitions(t *testing.T) {
 		"partition":    {"SELECT sum(v) FROM p", attachPartition + "; UPDATE p SET id = 12 WHERE id = 2", `^\[\[100\]\]`},
 		"prepared": {"SELECT v FROM secret", "BEGIN; " + revoke + "; " + writeSecret + "; PREPARE TRANSACTION 'p'\nCOMMIT PREPARED 'p'",
 			`^\[\[old\]\]|permission denied`},
+		"catalogs":  {"SELECT n, (SELECT count(*) FROM pg_class WHERE relname = 'x') FROM hot", "CREATE TABLE x (); UPDATE hot SET n = 1", `^\[\[(0 0|1 1)\]\]`},
 		"privilege": {"SELECT v FROM secret", revoke + "; " + writeSecret, `^\[\[old\]\]|permission denied`},
 	} {
 		for _, level := range []string{"read committed", "serializable"} {
@@ -481,6 +494,9 @@ func TestCatalogsBesideOwnChanges(t *testing.T) {
 		{"CREATE TABLE new ()", "CREATE TEMPORARY TABLE t (); SELECT table_type FROM information_schema.tables WHERE table_name = 't'", "LOCAL TEMPORARY"},
 		{"CREATE TABLE new ()", "ALTER TABLE own OWNER TO eve; REVOKE ALL ON own FROM eve; SELECT has_table_privilege(oid, 'SELECT') FROM pg_class WHERE relname = 'own'", `\[f\]`},
 		{"CREATE TABLE new ()", "DECLARE c CURSOR FOR SELECT lists('new'); FETCH c", `\[f\]`},
+		{"COMMENT ON VIEW v IS 'new'", "SELECT obj_description('v'::regclass) IS NULL", `\[t\]`},
+		{"REVOKE ALL ON secret FROM readers; INSERT INTO secret SELECT generate_series(2, 9), 'new'; ANALYZE secret",
+			"SELECT count(*) FROM pg_stats WHERE tablename = 'secret'", `\[0\]`},
 		{"CREATE OR REPLACE VIEW v AS SELECT 2 AS n", "SELECT pg_get_viewdef('v')", "SELECT 1"},
 	} {
 		for _, first := range []string{"SELECT", "SELECT FROM pg_class"} {

@@ -56,6 +56,7 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"REASSIGN OWNED BY eve TO bob", "ALTER TABLE u OWNER TO idle"},
 			{"ALTER DOMAIN dom SET SCHEMA other", "ALTER SCHEMA other RENAME TO renamed"},
 			{"DROP TABLE u; CREATE TABLE u ()", "GRANT SELECT ON u TO idle"},
+			{"CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p", "CREATE TABLE fresh (LIKE w)"},
 			{"DROP VIEW w CASCADE; CREATE VIEW w AS SELECT id, v FROM p", "CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p"},
 		} {
 			for i := range pair {

@@ -81,6 +81,9 @@ func roleName(r *reader, id catalog.ID) string {
 	if d := r.cat.ByID(id); d != nil {
 		return d.Head().Name
 	}
+	if id >= catalog.FirstUserID {
+		return r.cat.Rights().RoleName(id)
+	}
 	return catalog.RootUser
 }
 

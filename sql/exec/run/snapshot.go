@@ -71,18 +71,24 @@ func (r *State) ChooseDefinitions(suspended bool) (err error) {
 		}
 		return nil
 	}
-	if p.ReadsDefinitions && r.Txn.Meta().Isolation != kv.ReadCommitted {
+	shown, inherits := &coll.Shown, r.Stable && r.innermost.definitions != nil
+	committed := r.Txn.Meta().Isolation == kv.ReadCommitted
+	// At READ COMMITTED, the present definitions are as good as those of the snapshot, unless the query can compare them with rows.
+	if p.ReadsDefinitions && (!committed || len(p.Tables) > 0 && !inherits && !coll.HasChanges()) {
+		if committed {
+			shown = new(catalog.Shown)
+		}
 		if err := r.Txn.Settle(r.Ctx, txn.ForOrder); err != nil {
 			return err
 		}
-		if err := coll.Shown.PinToSnapshot(r.Ctx, coll); err != nil {
+		if err := shown.PinToSnapshot(r.Ctx, coll); err != nil {
 			return err
 		}
 	}
 	// The transaction itself may change the catalog before the execution has read it.
 	mayChange := suspended && p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession) || p.ReadsDefinitions && (suspended || p.Traits.Any(expr.MayWrite))
 	switch {
-	case r.Stable && r.innermost.definitions != nil:
+	case inherits:
 		coll = r.innermost.definitions
 	case mayChange:
 		coll = coll.Frozen()
@@ -90,7 +96,7 @@ func (r *State) ChooseDefinitions(suspended bool) (err error) {
 		return nil
 	}
 	if p.ReadsDefinitions {
-		coll, err = r.Virtual.Catalog.Shown.Catalog(coll)
+		coll, err = shown.Catalog(coll)
 	}
 	r.visible.definitions = coll
 	return err

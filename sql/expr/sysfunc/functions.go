@@ -43,8 +43,9 @@ func (c *call) id(i int) catalog.ID { return catalog.ID(c.args[i].OID()) }
 // flag returns argument i as a boolean, or false if it is missing.
 func (c *call) flag(i int) bool { return i < len(c.args) && c.args[i].Bool() }
 
-// rules returns the catalog for the queries of views and rules. PostgreSQL reads only these at the snapshot of the calling query.
-func (c *call) rules() (*catalog.Collection, error) {
+// atSnapshot returns the catalog for comments, and for the queries of views and rules. PostgreSQL reads only these at the snapshot of the calling
+// query.
+func (c *call) atSnapshot() (*catalog.Collection, error) {
 	if catalog.ControlOf(c.coll.Txn()).KeepsSnapshot() {
 		if err := c.coll.Shown.PinToSnapshot(c.ec.Ctx, c.coll); err != nil {
 			return nil, err
@@ -136,7 +137,7 @@ var functions = map[string]body{
 		return textOr(system.TriggerDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	}),
 	"pg_get_ruledef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
-		rules, err := c.rules()
+		rules, err := c.atSnapshot()
 		if err != nil {
 			return null, err
 		}
@@ -363,12 +364,20 @@ func (c *call) description() (types.Datum, error) {
 		}
 		return textDatum(o.Comment), nil
 	}
-	return comment(c.ec.Ctx, c.coll, c.id(0)), nil
+	coll, err := c.atSnapshot()
+	if err != nil {
+		return null, err
+	}
+	return comment(c.ec.Ctx, coll, c.id(0)), nil
 }
 
 func (c *call) columnDescription() (types.Datum, error) {
-	rel, ok := c.coll.ByID(c.id(0)).(catalog.Relation)
-	if t, isType := c.coll.Owner(c.id(0)).(*catalog.Type); !ok && isType && t.Composite != nil {
+	coll, err := c.atSnapshot()
+	if err != nil {
+		return null, err
+	}
+	rel, ok := coll.ByID(c.id(0)).(catalog.Relation)
+	if t, isType := coll.Owner(c.id(0)).(*catalog.Type); !ok && isType && t.Composite != nil {
 		rel, ok = t.Class(), true
 	}
 	if ok {
@@ -414,7 +423,7 @@ func (c *call) viewDef() (types.Datum, error) {
 		}
 		id = catalog.ID(oid)
 	}
-	rules, err := c.rules()
+	rules, err := c.atSnapshot()
 	if err != nil {
 		return null, err
 	}

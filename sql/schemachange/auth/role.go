@@ -59,8 +59,12 @@ func CreateRole(x *change.Txn, stmt *ast.CreateRole) error {
 	if err := reservedRole(name); err != nil {
 		return err
 	}
-	id, err := x.Catalog.RoleTaken(x.Ctx, name)
-	if err != nil {
+	// Other transactions lock the name of an existing role (LockReferencedRoles), so do not wait for it.
+	var id catalog.ID
+	var err error
+	if r, _ := x.Catalog.Role(x.Ctx, name); r != nil {
+		id = r.ID
+	} else if id, err = x.Catalog.RoleTaken(x.Ctx, name); err != nil {
 		return err
 	}
 	if id != 0 {

@@ -149,21 +149,22 @@ func (a *Attempt) Mutable(x *Txn, id catalog.ID) (catalog.Descriptor, error) {
 	return d, a.Recheck(x, id)
 }
 
-// Read locks a table as a reader does, and calls Recheck. It returns the version that the lock protects.
-func (a *Attempt) Read(x *Txn, t *catalog.Table) (*catalog.Table, error) {
-	if x.Catalog.OtherTemp(t) {
-		return t, nil
+// Read locks a relation as a reader does, and calls Recheck. It returns the version that the lock protects.
+func (a *Attempt) Read(x *Txn, rel catalog.Relation) (catalog.Relation, error) {
+	id := rel.Head().ID
+	if t, ok := rel.(*catalog.Table); ok && x.Catalog.OtherTemp(t) || catalog.Lockable(rel) == nil {
+		return rel, nil
 	}
-	if err := x.Catalog.UseRelation(x.Ctx, t.ID, catalog.UseRead); err != nil {
+	if err := x.Catalog.UseRelation(x.Ctx, id, catalog.UseRead); err != nil {
 		return nil, err
 	}
-	if err := a.Recheck(x, t.ID); err != nil {
+	if err := a.Recheck(x, id); err != nil {
 		return nil, err
 	}
-	if now := x.Catalog.Table(t.ID); now != nil {
+	if now, ok := x.Catalog.ByID(id).(catalog.Relation); ok {
 		return now, nil
 	}
-	return nil, ErrNoTable(t.ID)
+	return nil, ErrNoTable(id)
 }
 
 // LockBoundRelations locks the relations of a bound query as a reader does. The statement starts over if it has had to wait, because the holder of the

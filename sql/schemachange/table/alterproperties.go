@@ -29,6 +29,9 @@ func (a *Alteration) changeOwner(act *ast.AlterAction) error {
 }
 
 func changeOtherOwner(x *change.Txn, rel catalog.Relation, act *ast.AlterAction) error {
+	if err := x.SchemaLock(rel.Head().ID); err != nil {
+		return err
+	}
 	return x.SetOwner(rel.Head().ID, act.Owner)
 }
 

@@ -35,13 +35,10 @@ func Like(x *change.Txn, l *ast.LikeClause) ([]ast.TableElement, error) {
 	if err := x.Require(src, catalog.PrivSelect); err != nil {
 		return nil, err
 	}
-	t, isTable := src.(*catalog.Table)
-	if isTable {
-		if t, err = x.Attempt.Read(x, t); err != nil {
-			return nil, err
-		}
-		src = t
+	if src, err = x.Attempt.Read(x, src); err != nil {
+		return nil, err
 	}
+	t, isTable := src.(*catalog.Table)
 	included := includedBy(l)
 	var out []ast.TableElement
 	for _, c := range src.Cols() {

@@ -263,9 +263,10 @@ func ownedBy(x *change.Txn, seq *catalog.Sequence, opts []ast.Option) (catalog.C
 		if t.Schema != seq.Schema {
 			return catalog.ColumnRef{}, sqlstate.New(sqlstate.ObjectNotInPrereqState, "sequence must be in same schema as table it is linked to")
 		}
-		if t, err = x.Attempt.Read(x, t); err != nil {
+		if rel, err = x.Attempt.Read(x, t); err != nil {
 			return catalog.ColumnRef{}, err
 		}
+		t = rel.(*catalog.Table)
 		c, _, ok := t.ColumnByName(parts[n-1])
 		if !ok {
 			return catalog.ColumnRef{}, change.ErrNoColumn(parts[n-1], t.Name)

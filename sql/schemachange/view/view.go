@@ -267,16 +267,17 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	if err := change.CheckTableMethod(x, stmt.Using); err != nil {
 		return err
 	}
-	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)
-	if err != nil {
-		return change.WithoutPosition(err)
-	}
 	bound, err := bindQuery(x, q, false, stmt.Materialized)
 	if err != nil {
 		return err
 	}
+	// The statement can start over only before its first change, which may be the creation of the temporary schema.
 	if err := bound.lockRelations(x); err != nil {
 		return err
+	}
+	schema, err := x.SchemaFor(stmt.Persistence, stmt.Name)
+	if err != nil {
+		return change.WithoutPosition(err)
 	}
 	if stmt.Materialized && bound.temporary {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "materialized views must not use temporary tables or views")
@@ -322,7 +323,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	}
 	if stmt.Materialized {
 		t.Query, t.QueryDeps = bound.text, bound.deps
-		t.Populated = !stmt.NoData
+		setPopulated(x, t, !stmt.NoData)
 		if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 			return err
 		}
