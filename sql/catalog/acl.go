@@ -120,7 +120,7 @@ func (rs Rights) Owns(role ID, h *Header) bool { return rs.HasRightsOf(role, h.O
 
 // Privileges returns the privileges that a role has on an object, and the subset that it may grant.
 func (rs Rights) Privileges(role ID, d Descriptor) (have, grantable uint32) {
-	d = rs.Latest(d)
+	d = rs.latest(d)
 	h, kind := d.Head(), d.DescKind()
 	all := AllPrivileges(kind)
 	if rs.IsSuperuser(role) {

@@ -1,6 +1,10 @@
 package catalog
 
-import "context"
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
 
 // Bootstrap writes the catalog of a new cluster. It contains the databases defaultdb, postgres, template0 and template1, each
 // with a schema public, and the roles root and postgres. pg_catalog and information_schema are not stored. If the catalog already
@@ -68,9 +72,12 @@ func (EmptySource) Snapshot() *Snapshot                   { return emptyImage }
 func (EmptySource) Generation() uint64                    { return 0 }
 func (EmptySource) Refresh(context.Context) error         { return nil }
 func (EmptySource) RefreshIfBehind(context.Context) error { return nil }
-func (EmptySource) Virtual() VirtualSchemas               { return noVirtual{} }
-func (EmptySource) Epoch() uint64                         { return 0 }
-func (EmptySource) Uncommitted() *Uncommitted             { return new(Uncommitted) }
+
+// RefreshTo implements Source.
+func (EmptySource) RefreshTo(context.Context, hlc.Timestamp) error { return nil }
+func (EmptySource) Virtual() VirtualSchemas                        { return noVirtual{} }
+func (EmptySource) Epoch() uint64                                  { return 0 }
+func (EmptySource) Uncommitted() *Uncommitted                      { return new(Uncommitted) }
 
 type noVirtual struct{}
 

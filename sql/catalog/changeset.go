@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -68,8 +69,7 @@ func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 }
 
 // LockReferencedRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses.
-// The result is false if a role has been renamed or dropped.
-func (s *ChangeSet) LockReferencedRoles(ctx context.Context) (bool, error) {
+func (s *ChangeSet) LockReferencedRoles(ctx context.Context) error {
 	var added []ID
 	for was, is := range s.All {
 		if is != nil && !s.c.Temps().IsPrivate(is.Head().ID) {
@@ -84,30 +84,36 @@ func (s *ChangeSet) LockReferencedRoles(ctx context.Context) (bool, error) {
 // members need not wait.
 type roleLocks struct{ c *Collection }
 
-// share locks roles until the transaction ends, and reports whether they still exist under their names. It reorders ids.
-func (l roleLocks) share(ctx context.Context, ids []ID) (bool, error) {
+// share locks roles until the transaction ends. It fails if one has been dropped. It reorders ids.
+func (l roleLocks) share(ctx context.Context, ids []ID) error {
 	slices.Sort(ids)
-	for _, id := range slices.Compact(ids) {
+	for ids = slices.Compact(ids); len(ids) > 0; {
+		id := ids[0]
 		if id < FirstUserID || l.c.changed[id] != nil {
+			ids = ids[1:]
 			continue
 		}
 		role, ok := l.c.ByID(id).(*Role)
 		if !ok {
-			return false, sqlstate.New(sqlstate.UndefinedObject, "role %d was concurrently dropped", id)
+			return sqlstate.New(sqlstate.UndefinedObject, "role %d was concurrently dropped", id)
 		}
 		value, ok, err := l.c.txn.Get(ctx, nameKey{0, classRole, role.Name}.key(), kv.LockShare)
 		var now nameTarget
 		if ok && err == nil {
 			now, err = decodeNameTarget(value)
 		}
+		if err == nil && now.id != id { // the role was renamed or dropped, so find its present name
+			if err = l.c.src.Refresh(ctx); err == nil && l.c.ByID(id) != Descriptor(role) {
+				continue
+			}
+			err = cmp.Or(err, error(&kv.RetryError{Reason: kv.RetrySerializable}))
+		}
 		if err != nil {
-			return false, err
+			return err
 		}
-		if now.id != id {
-			return false, l.c.src.Refresh(ctx)
-		}
+		ids = ids[1:]
 	}
-	return true, nil
+	return nil
 }
 
 // rolesOf returns the roles that an object keeps from being dropped. d may be nil.

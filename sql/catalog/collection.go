@@ -22,7 +22,7 @@ type Collection struct {
 	// Path is the search path for the Resolve and Lookup methods. The session sets it.
 	Path SearchPath
 
-	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction, or of a result of Frozen or Shown.Catalog. Otherwise it is nil.
+	// historical is the catalog snapshot of an AS OF SYSTEM TIME transaction, or of a result of Frozen or Shown.AtSnapshot. Otherwise it is nil.
 	historical *Snapshot
 	// partial means that historical lacks the objects of other databases (see AllDatabases).
 	partial bool
@@ -137,7 +137,7 @@ func NewHistorical(ctx context.Context, src Source, txn Txn, database ID) (*Coll
 	return &Collection{src: src, txn: txn, historical: s, partial: true}, nil
 }
 
-// AllDatabases returns a catalog like c that has the objects of all databases. This is c itself, unless it was read from the past.
+// AllDatabases returns a catalog like c that has the objects of all databases. This is c itself, unless it comes from NewHistorical.
 func AllDatabases(ctx context.Context, c *Collection) (*Collection, error) {
 	if !c.partial || c.historical == nil {
 		return c, nil

@@ -134,10 +134,8 @@ func (lo LargeObjects) Create(ctx context.Context, id, owner ID) (*LargeObject, 
 
 // Put stores a changed large object. It keeps its owner and grantees from being dropped meanwhile.
 func (lo LargeObjects) Put(ctx context.Context, o *LargeObject) error {
-	if exist, err := lo.roles.share(ctx, rolesOf(o)); err != nil {
+	if err := lo.roles.share(ctx, rolesOf(o)); err != nil {
 		return err
-	} else if !exist {
-		return &kv.RetryError{Reason: kv.RetrySerializable}
 	}
 	return lo.txn.Put(ctx, largeObjectKey(o.Database, o.ID), EncodeDescriptor(o))
 }

@@ -112,6 +112,8 @@ func (m *memSource) Snapshot() *Snapshot     { return m.snapshot }
 func (m *memSource) Generation() uint64      { return m.generation }
 func (m *memSource) Virtual() VirtualSchemas { return noVirtual{} }
 
+func (m *memSource) RefreshTo(ctx context.Context, _ hlc.Timestamp) error { return m.Refresh(ctx) }
+
 func (m *memSource) RefreshIfBehind(ctx context.Context) error { return m.Refresh(ctx) }
 
 func (m *memSource) Refresh(ctx context.Context) error {

@@ -50,6 +50,14 @@ func (t PastTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64,
 	return slices.Clone(b.Ops[0].Resume), err
 }
 
+// ScanChanges implements ChangeScanner.
+func (t PastTxn) ScanChanges(ctx context.Context, start, end []byte, since hlc.Timestamp, dst *kv.Rows) ([]byte, error) {
+	op := kv.Op{Kind: kv.OpScan, Key: start, EndKey: end, Mode: kv.ScanChanges, RefreshFrom: since, MaxBytes: pastPageBytes, Rows: dst}
+	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: []kv.Op{op}}
+	err := t.Sender.Send(ctx, &b)
+	return slices.Clone(b.Ops[0].Resume), err
+}
+
 // Put implements Txn. It always fails.
 func (PastTxn) Put(context.Context, []byte, []byte) error { return errPast }
 

@@ -141,7 +141,7 @@ func (rs Rights) reaches(role, group ID, through func(Membership) bool) bool {
 	}
 	if group == RoleDatabaseOwner {
 		db := rs.objects.CurrentDatabase()
-		return db != nil && rs.reaches(role, rs.Latest(db).Head().OwnerID(), through)
+		return db != nil && rs.reaches(role, rs.latest(db).Head().OwnerID(), through)
 	}
 	if r := rs.presentRole(role); r == nil || len(r.MemberOf) == 0 {
 		return false
@@ -201,15 +201,23 @@ func (rs Rights) presentRole(id ID) *Role {
 	return r
 }
 
-// Latest returns the present version of an object in a catalog of the past. It returns d itself in other catalogs, and if the
+// latest returns the present version of an object in a catalog of the past. It returns d itself in other catalogs, and if the
 // object no longer exists.
-func (rs Rights) Latest(d Descriptor) Descriptor {
+func (rs Rights) latest(d Descriptor) Descriptor {
 	if rs.past != nil && rs.own[d.Head().ID] == nil {
 		if now := rs.src.Snapshot().ByID(d.Head().ID); now != nil && now.DescKind() == d.DescKind() {
 			return now
 		}
 	}
 	return d
+}
+
+// Present returns the present version of an object, also in a catalog of the past. It returns nil if the object has been dropped.
+func (rs Rights) Present(id ID) Descriptor {
+	if rs.past != nil && rs.own[id] == nil {
+		return rs.src.Snapshot().ByID(id)
+	}
+	return rs.objects.ByID(id)
 }
 
 // WithPastRights returns a copy of a catalog of the past in which roles and privileges are those of that time, too.

@@ -5,68 +5,49 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 )
 
-// Shown decides which definitions the system catalogs show to one transaction, or to one query at READ COMMITTED. The zero value shows
-// the present ones.
+// Shown decides which definitions the system catalogs show to one transaction.
 //
 // Statements use the present definitions, whatever their snapshot is. But a query of the system catalogs reads definitions as rows, so it must
-// obey the isolation level. For example, pg_dump lists the tables at REPEATABLE READ. It must not find a table that is newer than its snapshot,
+// obey its snapshot. For example, pg_dump lists the tables at REPEATABLE READ. It must not find a table that is newer than its snapshot,
 // because it would dump that table without its rows.
 type Shown struct {
-	// kept is the committed catalog at the transaction's snapshot, or nil before the call of PinToSnapshot. partial is as in Collection.
-	kept    *Snapshot
-	partial bool
+	// kept is the committed catalog at the timestamp at, or nil. Above READ COMMITTED, it stays the same until the transaction ends.
+	kept *Snapshot
+	at   hlc.Timestamp
 }
 
-// PinToSnapshot makes Catalog return the definitions at the snapshot of the transaction of c, until this transaction ends. The snapshot must
-// have no clock uncertainty. Later calls do nothing.
+// AtSnapshot returns the catalog for a query: the definitions at the active snapshot, with the transaction's changes. The snapshot must have no
+// clock uncertainty. c is the catalog of the transaction, or a frozen copy of it. Like the result of WithPath, the result is valid until c changes.
 //
-// It usually keeps the node's catalog. If the database has changed since the snapshot, it reads all of its definitions again.
-func (s *Shown) PinToSnapshot(ctx context.Context, c *Collection) error {
-	if s.kept != nil || c.historical != nil || c.txn == nil {
-		return nil
+// The changes may build on definitions that are newer than the snapshot, for example on a type that another transaction has just created.
+// No consistent catalog exists then. READ COMMITTED gets the present one, and the other levels get a *kv.RetryError.
+func (s *Shown) AtSnapshot(ctx context.Context, c *Collection) (*Collection, error) {
+	if c.txn == nil || c.db == nil { // c has no snapshot, or is a catalog of the past
+		return c, nil
 	}
-	at := PastTxn{Sender: c.db, At: c.txn.ReadTimestamp()}
-	if c.src.Snapshot().AsOf < at.At { // this node may not know a change that has committed, but is not acknowledged yet
-		if err := c.src.RefreshIfBehind(ctx); err != nil {
-			return err
+	at, moves := c.txn.ReadTimestamp(), c.txn.Control().Isolation() == kv.ReadCommitted
+	if s.kept == nil || moves && s.at != at {
+		if err := c.src.RefreshTo(ctx, at); err != nil { // this node may not know a change that has committed, but is not acknowledged yet
+			return nil, err
 		}
-	}
-	present := c.src.Snapshot()
-	if present.TablesValidFrom(c.Path.Database) <= at.At {
-		s.kept = present
-		return nil
-	}
-	past, err := loadDatabase(ctx, at, present, c.Path.Database)
-	if err != nil {
-		return err
-	}
-	e := past.Edit()
-	for d := range present.withPrivate {
-		if d.Head().local.private && !c.Path.hides(d) { // the session's temporary objects, which have no history
-			e.Put(Clone(d))
+		kept, err := c.src.Snapshot().rewind(ctx, c.db, c.Path.Database, at)
+		if err != nil {
+			return nil, err
 		}
+		s.kept, s.at = kept, at
 	}
-	s.kept, s.partial = e.Finish(at.At), true
-	return nil
-}
-
-// Catalog returns the catalog for one query. It has the changes of c, but no later changes of others. Like the result of WithPath, it is valid
-// until the transaction changes the catalog.
-//
-// The transaction's changes may build on definitions that are newer than its snapshot, for example a table of a type that another transaction
-// has just created. No consistent catalog exists then, and the error is a *kv.RetryError.
-func (s *Shown) Catalog(c *Collection) (*Collection, error) {
-	if c.historical != nil && (s.kept == nil || s.kept == c.historical) {
+	if c.historical == s.kept {
 		return c, nil
 	}
 	d := Unrecorded(c)
-	if d.historical = c.snapshot(); s.kept != nil {
-		if s.conflicts(c) {
+	if d.historical = s.kept; s.conflicts(c) {
+		if !moves {
 			return nil, &kv.RetryError{Reason: kv.RetrySerializable}
 		}
-		d.historical, d.partial = s.kept, s.partial
+		d.historical = c.snapshot()
 	}
 	if c.copies != nil {
 		d.copies = new(typeCopies) // the copies belong to one committed catalog
@@ -74,10 +55,43 @@ func (s *Shown) Catalog(c *Collection) (*Collection, error) {
 	return d, nil
 }
 
+// rewind returns s without the changes that a database has had after at. s must have all changes up to at. The result is usually s itself.
+// Otherwise rewind needs three round trips, and reads only the descriptors that have changed.
+func (s *Snapshot) rewind(ctx context.Context, db DB, database ID, at hlc.Timestamp) (*Snapshot, error) {
+	changedBy := s.TablesValidFrom(database)
+	if changedBy <= at {
+		return s, nil
+	}
+	var changed, existed []ID
+	var rows [][]byte
+	err := ScanChanges(ctx, PastTxn{Sender: db, At: changedBy}, SystemSpan(sysVersions), at, func(key, _ []byte) error {
+		changed, rows = append(changed, idOfVersionKey(key)), append(rows, slices.Clone(key))
+		return nil
+	})
+	if err != nil || len(changed) == 0 {
+		return s, err
+	}
+	past := PastTxn{Sender: db, At: at}
+	e := s.Edit()
+	err = past.GetMany(ctx, rows, kv.LockNone, func(i int, version []byte) error {
+		if e.Remove(changed[i]); version != nil {
+			existed = append(existed, changed[i])
+		}
+		return nil
+	})
+	if err == nil {
+		err = e.read(ctx, past, existed, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return e.Finish(at), nil
+}
+
 // conflicts reports whether a change of c depends on a change that the kept catalog lacks.
 func (s *Shown) conflicts(c *Collection) bool {
 	present := c.src.Snapshot()
-	if present.Fingerprint(c.Path.Database) == s.kept.Fingerprint(c.Path.Database) {
+	if !c.HasChanges() || present.Fingerprint(c.Path.Database) == s.kept.Fingerprint(c.Path.Database) {
 		return false
 	}
 	isNew := func(id ID) bool {

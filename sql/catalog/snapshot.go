@@ -3,6 +3,7 @@ package catalog
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/google/btree"
@@ -42,6 +43,9 @@ type Snapshot struct {
 
 // snapshotTrees has the descriptors of a Snapshot, and its indexes.
 type snapshotTrees struct {
+	// cloning serializes the calls of clone, because a B-tree notes that it is shared.
+	cloning sync.Mutex
+
 	byID  *btree.BTreeG[idItem]
 	names *btree.BTreeG[nameItem]
 	// owners maps the OIDs of parts to the descriptors that contain them. Parts are indexes, constraints, row types, array types
@@ -59,7 +63,10 @@ func treesOf(s *Snapshot) *snapshotTrees { return s.trees.(*snapshotTrees) }
 
 // clone returns a copy that shares its nodes with t until either changes.
 func (t *snapshotTrees) clone() *snapshotTrees {
-	return &snapshotTrees{t.byID.Clone(), t.names.Clone(), t.owners.Clone(), t.references.Clone(), t.revisions.Clone(), t.branches.Clone()}
+	t.cloning.Lock()
+	defer t.cloning.Unlock()
+	return &snapshotTrees{byID: t.byID.Clone(), names: t.names.Clone(), owners: t.owners.Clone(), references: t.references.Clone(),
+		revisions: t.revisions.Clone(), branches: t.branches.Clone()}
 }
 
 // idItem repeats the ID, so that a search does not touch the descriptors on its way.
@@ -179,8 +186,7 @@ type SnapshotEdit struct {
 	put map[ID]bool
 }
 
-// Edit returns a SnapshotEdit that starts with the contents of s. It does not modify s. Readers may use s concurrently, but calls
-// of Edit on one Snapshot must not be concurrent.
+// Edit returns a SnapshotEdit that starts with the contents of s. It does not modify s.
 func (s *Snapshot) Edit() *SnapshotEdit {
 	return &SnapshotEdit{
 		s: &Snapshot{

@@ -1,6 +1,10 @@
 package catalog
 
-import "context"
+import (
+	"context"
+
+	"github.com/spanlite/spanlite/kv/hlc"
+)
 
 // Source provides the committed catalog of a node. Package lease implements it. Its methods are safe for concurrent use.
 type Source interface {
@@ -12,6 +16,8 @@ type Source interface {
 	Refresh(ctx context.Context) error
 	// RefreshIfBehind is like Refresh, but reads nothing if the snapshot is known to have all changes.
 	RefreshIfBehind(ctx context.Context) error
+	// RefreshTo is like RefreshIfBehind, but needs only the changes up to ts.
+	RefreshTo(ctx context.Context, ts hlc.Timestamp) error
 	// Virtual returns the virtual relations.
 	Virtual() VirtualSchemas
 	// Epoch counts the node's catalog leases. A transaction must not commit if the count has changed since its start.

@@ -177,7 +177,7 @@ func changesSince(ctx context.Context, txn Txn, s *Snapshot, found func(ID, uint
 			s.visits.Add(1)
 			if value != nil {
 				_, err = compare(key, value)
-			} else if id := ID(binary.BigEndian.Uint32(key[len(key)-4:])); s.ByID(id) != nil {
+			} else if id := idOfVersionKey(key); s.ByID(id) != nil {
 				dropped = append(dropped, id)
 			}
 			return err
@@ -200,6 +200,8 @@ func changesSince(ctx context.Context, txn Txn, s *Snapshot, found func(ID, uint
 	}
 	return changed, dropped, err
 }
+
+func idOfVersionKey(key []byte) ID { return ID(binary.BigEndian.Uint32(key[len(key)-4:])) }
 
 // replacedUsers returns the tables and views of s that were rebuilt only because one of their types has changed.
 func (e *SnapshotEdit) replacedUsers(s *Snapshot) []*Table {

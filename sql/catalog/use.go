@@ -167,6 +167,10 @@ func (t *Table) ReadableFrom() hlc.Timestamp {
 	return max(t.ValidFrom, t.rt.committedBy, t.rt.replacedBy)
 }
 
+// Freeze marks a table that txn fills anew, where PostgreSQL would show the new rows to all snapshots. An earlier snapshot would find the table
+// empty. A new ValidFrom makes it move past the commit of txn (Snapshot.Date), or fail with 40001.
+func (t *Table) Freeze(txn Txn) { t.ValidFrom = max(t.ValidFrom+1, txn.ReadTimestamp()) }
+
 // lessIndexedMax is the number of new indexes of one table that a snapshot can outlive. It bounds the memory of a table whose indexes
 // are rebuilt again and again.
 const lessIndexedMax = 32

@@ -63,7 +63,7 @@ func (v *virtualScanOp) fill() error {
 		if env.Catalog == nil {
 			return run.InternalError("virtual table %s without an environment", rel.Name)
 		}
-		if at := v.r.QueryCatalog(); at != nil && rel.Definitions {
+		if at := v.r.Definitions(); at != nil && rel.Definitions {
 			env = new(*env)
 			env.Catalog = at.WithPath(env.Catalog.Path)
 		}

@@ -32,7 +32,7 @@ func (h *Catalog) Context() context.Context { return h.State.Ctx }
 func (h *Catalog) Catalog() *catalog.Collection { return h.State.Catalog() }
 
 // QueryCatalog implements sysfunc.Host.
-func (h *Catalog) QueryCatalog() *catalog.Collection { return h.Executor.QueryCatalog() }
+func (h *Catalog) QueryCatalog() (*catalog.Collection, error) { return h.Executor.QueryCatalog() }
 
 // Settings implements sysfunc.Host.
 func (h *Catalog) Settings() *types.Settings { return &h.State.Vars.Conversion }

@@ -121,7 +121,9 @@ func (ex *Executor) MarkForCall(stable bool) run.Call {
 func (ex *Executor) InnermostMark() txn.Mark { return ex.env.InnermostMark() }
 
 // QueryCatalog calls exec.Env.QueryCatalog.
-func (ex *Executor) QueryCatalog() *catalog.Collection { return ex.env.QueryCatalog() }
+func (ex *Executor) QueryCatalog() (*catalog.Collection, error) {
+	return ex.env.QueryCatalog(ex.state.Ctx, ex.state.Txn.KV, ex.state.Catalog())
+}
 
 // ReleaseNumbers gives back the numbers that triggers have reserved, so that a schema change sees the exact counters of sequences.
 func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }

@@ -49,20 +49,11 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	if s.Txn.Isolation == kv.Serializable && s.Txn.InBlock() && !s.staysReadOnly() {
 		s.MayPrecede.Store(true)
 	}
-	var err error
 	switch {
 	case s.Txn.InBlock() || s.Txn.Block != BlockNone && s.Txn.Isolation == kv.RepeatableRead:
-		err = t.Settle(s.Ctx, txn.ForStatements)
+		return t.Settle(s.Ctx, txn.ForStatements)
 	case s.Txn.Isolation == kv.Serializable && len(p.Tables) > 0: // a pipeline without BEGIN usually has one statement
-		err = t.Settle(s.Ctx, txn.ForOrder)
-	}
-	if err != nil {
-		return err
-	}
-	// This node may not know a change that has committed, but is not acknowledged yet.
-	// A list of objects must have all that the snapshot has. At the other levels, catalog.Shown ensures this.
-	if p.ReadsDefinitions && age <= 0 && s.Txn.AsOf == 0 && s.Txn.SnapshotMoves() {
-		return s.Node.Catalog.Sync(s.Ctx)
+		return t.Settle(s.Ctx, txn.ForOrder)
 	}
 	return nil
 }

@@ -185,10 +185,22 @@ func (u *Runner) copyFrom(st *ast.Copy, exempt catalog.ID) (session.Tag, error) 
 		return session.Tag{}, err
 	}
 	in.reportSkipped()
-	if err := in.finish(); err != nil {
-		return session.Tag{}, err
+	if err = in.finish(); err == nil && opts.freeze && !isView {
+		err = u.freeze(t.ID)
 	}
-	return session.Tag{Name: "COPY", Count: in.total, HasCount: true}, nil
+	return session.Tag{Name: "COPY", Count: in.total, HasCount: true}, err
+}
+
+// freeze keeps earlier snapshots from finding a table empty after COPY FREEZE. The transaction has already changed its descriptor.
+func (u *Runner) freeze(id catalog.ID) error {
+	coll := u.State.Txn.Catalog
+	d, err := coll.Mutable(u.State.Ctx, id)
+	t, ok := d.(*catalog.Table)
+	if err != nil || !ok || !t.InRanges() {
+		return err
+	}
+	t.Freeze(coll.Txn())
+	return coll.Put(u.State.Ctx, t)
 }
 
 // streamEncoding returns the encoding of the data of COPY. Binary data are not converted as a whole, but value by value.

@@ -17,6 +17,7 @@ import (
 type copySettings struct {
 	copyfmt.Options
 	onError errorPolicy
+	freeze  bool
 }
 
 // copyOptions returns the options of a COPY statement. columns are the names of the copied columns. rel is the relation to which they
@@ -52,12 +53,10 @@ func copyOptions(st *ast.Copy, coll *catalog.Collection, rel catalog.Relation, c
 		switch o.Name {
 		case "format":
 		case "freeze":
-			// FREEZE has no effect, because committed rows are always visible to all. Only its conditions are checked.
-			var freeze bool
-			freeze, err = session.OptionBool(o)
-			if freeze && !st.From {
+			out.freeze, err = session.OptionBool(o)
+			if out.freeze && !st.From {
 				err = errDirection(sqlstate.InvalidParameterValue, o, false)
-			} else if freeze && rel != nil {
+			} else if out.freeze && rel != nil {
 				err = mayFreeze(coll, rel)
 			}
 		case "delimiter":

@@ -276,6 +276,12 @@ func TestPlanFitsSnapshot(t *testing.T) {
 			{"other", "REFRESH MATERIALIZED VIEW m"}, {"eve", "TABLE m"}}, `\[\[100\]\]|could not serialize`},
 		"catalogs and rows after a wait": {[]string{committed}, []step{
 			{"eve", "SELECT pg_sleep(2), (SELECT count(*) FROM pg_class WHERE relname = 'x'), n FROM hot"}, {"other", "CREATE TABLE x ()"}}, ` 0 0\]`},
+		"functions of catalogs after a wait": {[]string{committed}, []step{
+			{"eve", `CREATE TEMPORARY TABLE own (); CREATE FUNCTION pg_temp.xs() RETURNS int8 STABLE LANGUAGE plpgsql AS
+				'BEGIN RETURN (SELECT count(*) FROM pg_class WHERE relname = ''x''); END'; SELECT pg_sleep(2), pg_temp.xs(), obj_description(tableoid) IS NULL FROM hot`},
+			{"other", "CREATE TABLE x (); COMMENT ON TABLE hot IS 'new'"}}, ` 0 t\]`},
+		"a renamed role beside a new large object": {[]string{committed}, []step{
+			{"holder", "BEGIN; ALTER ROLE eve RENAME TO ada"}, {"eve", "BEGIN; SELECT lo_create(7)"}, {"holder", "COMMIT"}}, `\[\[7\]\]`},
 		"an existing role beside a grant": {[]string{committed}, []step{
 			{"other", "ALTER ROLE eve CREATEROLE"}, {"holder", "BEGIN; GRANT SELECT ON near TO readers"}, {"eve", "CREATE ROLE readers"}}, "already exists"},
 		"a dropped role beside a new large object": {[]string{committed}, []step{
@@ -482,7 +488,7 @@ func TestCatalogsBesideOwnChanges(t *testing.T) {
 	const (
 		setUp = `GRANT CREATE ON SCHEMA public TO eve; SET ROLE eve; CREATE TYPE old AS (a int); CREATE TABLE typed OF old; CREATE VIEW v AS SELECT 1 AS n;
 			CREATE TABLE own (); CREATE FUNCTION lists(t name) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN EXISTS (SELECT FROM pg_class WHERE relname = t); END';
-			RESET ROLE`
+			RESET ROLE; CREATE SEQUENCE q; GRANT SELECT ON q TO readers`
 		count    = "; SELECT count(*) > 0 FROM information_schema.tables"
 		conflict = "could not serialize"
 	)
@@ -494,6 +500,7 @@ func TestCatalogsBesideOwnChanges(t *testing.T) {
 		{"CREATE TABLE new ()", "CREATE TEMPORARY TABLE t (); SELECT table_type FROM information_schema.tables WHERE table_name = 't'", "LOCAL TEMPORARY"},
 		{"CREATE TABLE new ()", "ALTER TABLE own OWNER TO eve; REVOKE ALL ON own FROM eve; SELECT has_table_privilege(oid, 'SELECT') FROM pg_class WHERE relname = 'own'", `\[f\]`},
 		{"CREATE TABLE new ()", "DECLARE c CURSOR FOR SELECT lists('new'); FETCH c", `\[f\]`},
+		{"REVOKE ALL ON q FROM readers; SELECT setval('q', 7); DROP SEQUENCE q", "SELECT count(*), max(last_value) IS NULL FROM pg_sequences", `\[1 t\]`},
 		{"COMMENT ON VIEW v IS 'new'", "SELECT obj_description('v'::regclass) IS NULL", `\[t\]`},
 		{"REVOKE ALL ON secret FROM readers; INSERT INTO secret SELECT generate_series(2, 9), 'new'; ANALYZE secret",
 			"SELECT count(*) FROM pg_stats WHERE tablename = 'secret'", `\[0\]`},
@@ -510,6 +517,21 @@ func TestCatalogsBesideOwnChanges(t *testing.T) {
 		const list = "BEGIN; CREATE ROLE r; GRANT SELECT ON hot TO r; SET ROLE r; SELECT table_name FROM information_schema.tables WHERE table_schema = 'public'"
 		_, s := startHotRow(t)
 		require.Equal(t, [][]string{{"hot"}}, exec(t, s, list))
+	})
+}
+
+// TestEarlierSnapshotAfterCopyFreeze must not find a table empty that PostgreSQL shows with its new rows.
+func TestEarlierSnapshotAfterCopyFreeze(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startHotRow(t)
+		reader := connect(t, c, 2)
+		exec(t, reader, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT")
+		exec(t, s, "BEGIN ISOLATION LEVEL REPEATABLE READ; TRUNCATE far")
+		require.Empty(t, exchange(t, s, &pgproto3.Parse{Query: "COPY far FROM STDIN (FREEZE)"}, &pgproto3.Bind{}, &pgproto3.Execute{},
+			&pgproto3.CopyData{Data: []byte("1\n")}, &pgproto3.CopyDone{}))
+		require.Equal(t, [][]string{{"1"}}, exec(t, s, "TABLE far"))
+		exec(t, s, "COMMIT")
+		require.Regexp(t, `\[\[1\]\]|could not serialize`, fmt.Sprint(reader.Exec(t.Context(), "TABLE far")))
 	})
 }
 

@@ -12,7 +12,7 @@
 //
 // The node of a change does not acknowledge it before all nodes with a lease have it (change.Node.AfterCommit). Until then, other
 // nodes can already see the rows of its transaction. So a node looks an unknown name up in the key space (catalog.Collection), and a
-// query that lists objects, such as one of pg_class, first reads the counter (Sync) or refreshes the catalog (catalog.Shown).
+// query that lists objects, such as one of pg_class, first refreshes the catalog up to its snapshot (catalog.Shown).
 //
 // # Changes with rows
 //

@@ -460,7 +460,10 @@ func pgSequence(r *reader) {
 func pgSequences(r *reader) {
 	var readable []*catalog.Sequence
 	each(r, func(s *catalog.Sequence) {
-		s = r.cat.Rights().Latest(s).(*catalog.Sequence) // a counter has no history
+		s, exists := r.cat.Rights().Present(s.ID).(*catalog.Sequence) // a counter has no history
+		if !exists {
+			return
+		}
 		have, _ := r.cat.Rights().Privileges(r.cat.Path.Role, s)
 		if r.hasRightsOf(s.OwnerID()) || have&(catalog.PrivSelect|catalog.PrivUsage) != 0 {
 			readable = append(readable, s)

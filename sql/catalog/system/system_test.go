@@ -22,11 +22,12 @@ type fixedSource struct {
 	schemas  *Schemas
 }
 
-func (s fixedSource) Snapshot() *catalog.Snapshot           { return s.snapshot }
-func (s fixedSource) Generation() uint64                    { return 1 }
-func (s fixedSource) RefreshIfBehind(context.Context) error { return nil }
-func (s fixedSource) Refresh(context.Context) error         { return nil }
-func (s fixedSource) Virtual() catalog.VirtualSchemas       { return s.schemas }
+func (s fixedSource) Snapshot() *catalog.Snapshot                    { return s.snapshot }
+func (s fixedSource) Generation() uint64                             { return 1 }
+func (s fixedSource) RefreshTo(context.Context, hlc.Timestamp) error { return nil }
+func (s fixedSource) RefreshIfBehind(context.Context) error          { return nil }
+func (s fixedSource) Refresh(context.Context) error                  { return nil }
+func (s fixedSource) Virtual() catalog.VirtualSchemas                { return s.schemas }
 
 func testCatalog(t testing.TB) *catalog.Collection {
 	table := &catalog.Table{

@@ -1,6 +1,9 @@
 package run
 
 import (
+	"cmp"
+	"context"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -28,8 +31,11 @@ import (
 type Visible struct {
 	// mark is the last own write that the reads see. It is nil if they cannot meet a later one.
 	mark txn.Mark
-	// definitions is the catalog that the system catalogs show. It is nil if they show the present one.
+	// definitions is the catalog that the system catalogs show. It is nil if the query cannot read them, or only through a function that runs
+	// before the transaction changes the catalog again.
 	definitions *catalog.Collection
+	// readsRelations says that the query, or the caller of its stable function, reads relations.
+	readsRelations bool
 }
 
 // AtSnapshot returns the transaction at the snapshot of the execution.
@@ -71,39 +77,41 @@ func (r *State) ChooseDefinitions(suspended bool) (err error) {
 		}
 		return nil
 	}
-	shown, inherits := &coll.Shown, r.Stable && r.innermost.definitions != nil
-	committed := r.Txn.Meta().Isolation == kv.ReadCommitted
-	// At READ COMMITTED, the present definitions are as good as those of the snapshot, unless the query can compare them with rows.
-	if p.ReadsDefinitions && (!committed || len(p.Tables) > 0 && !inherits && !coll.HasChanges()) {
-		if committed {
-			shown = new(catalog.Shown)
-		}
-		if err := r.Txn.Settle(r.Ctx, txn.ForOrder); err != nil {
-			return err
-		}
-		if err := shown.PinToSnapshot(r.Ctx, coll); err != nil {
-			return err
-		}
-	}
+	r.visible.readsRelations = len(p.Relations) > 0 || r.Stable && r.innermost.readsRelations
 	// The transaction itself may change the catalog before the execution has read it.
 	mayChange := suspended && p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession) || p.ReadsDefinitions && (suspended || p.Traits.Any(expr.MayWrite))
 	switch {
-	case inherits:
-		coll = r.innermost.definitions
+	case r.Stable && r.innermost.definitions != nil:
+		r.visible.definitions = r.innermost.definitions
 	case mayChange:
-		coll = coll.Frozen()
-	case !p.ReadsDefinitions:
-		return nil
+		r.visible.definitions = coll.Frozen()
 	}
 	if p.ReadsDefinitions {
-		coll, err = shown.Catalog(coll)
+		r.visible.definitions, err = r.visible.definitionsAt(r.Ctx, r.Txn, coll)
 	}
-	r.visible.definitions = coll
 	return err
 }
 
-// QueryCatalog returns the catalog at the snapshot of the innermost query, or nil if this is the present one.
-func (e *Env) QueryCatalog() *catalog.Collection { return e.innermost.definitions }
+// definitionsAt returns the catalog at the active snapshot of t. coll is the catalog of the transaction.
+func (v Visible) definitionsAt(ctx context.Context, t Snapshots, coll *catalog.Collection) (*catalog.Collection, error) {
+	if err := t.Settle(ctx, txn.ForOrder); err != nil {
+		return nil, err
+	}
+	return coll.Shown.AtSnapshot(ctx, cmp.Or(v.definitions, coll))
+}
+
+// QueryCatalog returns the catalog at the snapshot of the innermost query, for a function that reads definitions. coll is the catalog of t.
+//
+// At READ COMMITTED, a query without relations cannot notice newer definitions. It gets coll, which needs no round trip.
+func (e *Env) QueryCatalog(ctx context.Context, t *txn.Txn, coll *catalog.Collection) (*catalog.Collection, error) {
+	if t == nil || t.Isolation() == kv.ReadCommitted && !e.innermost.readsRelations {
+		return cmp.Or(e.innermost.definitions, coll), nil
+	}
+	return e.innermost.definitionsAt(ctx, t, coll)
+}
+
+// Definitions returns the catalog that the system catalogs show to the execution. Its plan must have ReadsDefinitions.
+func (r *State) Definitions() *catalog.Collection { return r.visible.definitions }
 
 // CloseMark releases the write mark after the last read.
 func (r *State) CloseMark() {

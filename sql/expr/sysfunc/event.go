@@ -40,8 +40,8 @@ type earlierHost struct {
 	coll *catalog.Collection
 }
 
-func (h earlierHost) Catalog() *catalog.Collection      { return h.coll }
-func (h earlierHost) QueryCatalog() *catalog.Collection { return nil }
+func (h earlierHost) Catalog() *catalog.Collection               { return h.coll }
+func (h earlierHost) QueryCatalog() (*catalog.Collection, error) { return h.coll, nil }
 
 // droppedObjects implements pg_event_trigger_dropped_objects.
 func (c *call) droppedObjects() (rows []types.Row, err error) {

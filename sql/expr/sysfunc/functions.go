@@ -1,7 +1,6 @@
 package sysfunc
 
 import (
-	"cmp"
 	"strconv"
 	"strings"
 
@@ -42,17 +41,6 @@ func (c *call) id(i int) catalog.ID { return catalog.ID(c.args[i].OID()) }
 
 // flag returns argument i as a boolean, or false if it is missing.
 func (c *call) flag(i int) bool { return i < len(c.args) && c.args[i].Bool() }
-
-// atSnapshot returns the catalog for comments, and for the queries of views and rules. PostgreSQL reads only these at the snapshot of the calling
-// query.
-func (c *call) atSnapshot() (*catalog.Collection, error) {
-	if catalog.ControlOf(c.coll.Txn()).KeepsSnapshot() {
-		if err := c.coll.Shown.PinToSnapshot(c.ec.Ctx, c.coll); err != nil {
-			return nil, err
-		}
-	}
-	return c.coll.Shown.Catalog(cmp.Or(c.host.QueryCatalog(), c.coll))
-}
 
 func (c *call) definitions() Definitions { return Definitions{c.host} }
 func (c *call) names() Names             { return Names{c.host} }
@@ -137,7 +125,7 @@ var functions = map[string]body{
 		return textOr(system.TriggerDef(c.ec.Ctx, c.coll, c.definitions(), c.id(0), c.flag(1)))
 	}),
 	"pg_get_ruledef(oid) (oid, bool) returns text": printsSQL(func(c *call) (types.Datum, error) {
-		rules, err := c.atSnapshot()
+		rules, err := c.host.QueryCatalog()
 		if err != nil {
 			return null, err
 		}
@@ -364,7 +352,7 @@ func (c *call) description() (types.Datum, error) {
 		}
 		return textDatum(o.Comment), nil
 	}
-	coll, err := c.atSnapshot()
+	coll, err := c.host.QueryCatalog()
 	if err != nil {
 		return null, err
 	}
@@ -372,7 +360,7 @@ func (c *call) description() (types.Datum, error) {
 }
 
 func (c *call) columnDescription() (types.Datum, error) {
-	coll, err := c.atSnapshot()
+	coll, err := c.host.QueryCatalog()
 	if err != nil {
 		return null, err
 	}
@@ -423,7 +411,7 @@ func (c *call) viewDef() (types.Datum, error) {
 		}
 		id = catalog.ID(oid)
 	}
-	rules, err := c.atSnapshot()
+	rules, err := c.host.QueryCatalog()
 	if err != nil {
 		return null, err
 	}

@@ -16,8 +16,8 @@ type Host interface {
 	Context() context.Context
 	// Catalog returns the catalog as the session sees it.
 	Catalog() *catalog.Collection
-	// QueryCatalog returns the catalog at the snapshot of the running query, or nil if this is the result of Catalog.
-	QueryCatalog() *catalog.Collection
+	// QueryCatalog returns the catalog at the snapshot of the running query. As in PostgreSQL, only comments, views and rules come from it.
+	QueryCatalog() (*catalog.Collection, error)
 	Registry() *expr.Registry
 	Settings() *types.Settings
 	// Role returns the current role.

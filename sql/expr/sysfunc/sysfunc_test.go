@@ -26,8 +26,8 @@ func (emptyCatalog) Snapshot() *catalog.Snapshot     { return catalog.NewSnapsho
 func (emptyCatalog) Generation() uint64              { return 1 }
 func (emptyCatalog) Virtual() catalog.VirtualSchemas { return system.NewSchemas() }
 
-func (h fakeHost) Context() context.Context          { return h.ctx }
-func (h fakeHost) QueryCatalog() *catalog.Collection { return nil }
+func (h fakeHost) Context() context.Context                   { return h.ctx }
+func (h fakeHost) QueryCatalog() (*catalog.Collection, error) { return h.Catalog(), nil }
 
 func (h fakeHost) Catalog() *catalog.Collection {
 	return catalog.NewCollection(emptyCatalog{}, nil, nil)

@@ -19,7 +19,7 @@ func (nz *normalizer) allAtOnce(n plan.Node, outer plan.ColSet, rows float64) bo
 		return false
 	}
 	l := newLeaf(n)
-	if l.scan == nil {
+	if l.scan == nil || l.scan.Rel.Table == nil {
 		return true
 	}
 	var keys []sarg

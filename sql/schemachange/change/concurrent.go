@@ -61,7 +61,7 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 	}
 	ok, err := x.lockNeeded(needed, start, changes)
 	if ok && err == nil {
-		ok, err = changes.LockReferencedRoles(x.Ctx)
+		err = changes.LockReferencedRoles(x.Ctx)
 	}
 	if ok && err == nil && len(reduced) > 0 {
 		ok, err = x.noNewDependents(start, reduced, changes)

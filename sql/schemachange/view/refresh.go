@@ -43,18 +43,12 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	}
 	t.Reloads++
 	x.Session.Emptied(t.ID)
-	setPopulated(x, t, !stmt.NoData)
+	t.Populated = !stmt.NoData
+	t.Freeze(x.Catalog.Txn())
 	if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 		return err
 	}
 	return fillMaterialized(x, t)
-}
-
-// setPopulated marks a materialized view that is about to get all its rows anew. An earlier snapshot of another transaction would find it empty,
-// whereas PostgreSQL shows the new rows. A new ValidFrom makes such a transaction move its snapshot past the commit (catalog.Snapshot.Date), or
-// fail with 40001.
-func setPopulated(x *change.Txn, t *catalog.Table, populated bool) {
-	t.Populated, t.ValidFrom = populated, x.Catalog.Txn().ReadTimestamp()
 }
 
 // fillMaterialized inserts the result of the query.

@@ -323,7 +323,8 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	}
 	if stmt.Materialized {
 		t.Query, t.QueryDeps = bound.text, bound.deps
-		setPopulated(x, t, !stmt.NoData)
+		t.Populated = !stmt.NoData
+		t.Freeze(x.Catalog.Txn())
 		if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 			return err
 		}

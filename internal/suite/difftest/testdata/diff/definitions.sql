@@ -355,3 +355,7 @@ insert into copied values (1.25, 'more than five');
 select * from copied order by a;
 select attname, format_type(atttypid, atttypmod), attcollation from pg_attribute where attrelid = 'copied'::regclass and attnum > 0 order by attnum;
 drop table modified, copied cascade;
+-- A correlated aggregate over a system catalog, for enough outer rows to compute all groups at once.
+create table counted (a int, b int);
+select n from (select relname, (select count(*) from pg_attribute where attrelid = c.oid) from pg_class c offset 0) s (name, n) where name = 'counted';
+drop table counted;
