@@ -36,12 +36,14 @@ func TestCatalogLookups(t *testing.T) {
 		for v := range system.NewSchemas().All {
 			for _, ord := range v.Keys {
 				relation, key := schemas[v.Schema]+"."+v.Name, v.Columns[ord].Name
-				a := c.run(t.Context(), fmt.Sprintf(`select k, n, (select count(*) from (select from %[1]s where %[2]s = k offset 0) one)
+				// OFFSET forces one look-up for each value. Without it, the optimizer may join instead.
+				a := c.run(t.Context(), fmt.Sprintf(`select k, n, (select count(*) from (select from %[1]s where %[2]s = k offset 0) one),
+					(select count(*) from %[1]s where %[2]s = k)
 					from (select %[2]s as k, count(*) as n from %[1]s group by 1) every where k is not null`, relation, key), simple)
 				require.NoError(t, a.err, relation)
 				lookups += len(a.rows)
 				for _, row := range a.rows {
-					if !assert.Equal(t, row[1], row[2], "%s where %s = %s, after %s", relation, key, row[0], path) {
+					if !assert.Equal(t, []any{row[1], row[1]}, []any{row[2], row[3]}, "%s where %s = %s, after %s", relation, key, row[0], path) {
 						break
 					}
 				}
