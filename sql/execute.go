@@ -323,7 +323,7 @@ func (s *Session) allowTransactionEnd() (end func()) {
 
 // callOutside runs the CALL of a client outside of a transaction block.
 func (s *Session) callOutside(p *portal, call *plan.PFunc, x execution) error {
-	result, err := call.Call.Eval(s.state.EvalContext(p.params), nil)
+	result, err := s.executor.CallProcedure(s.state.EvalContext(p.params), call)
 	if err != nil {
 		return err
 	}

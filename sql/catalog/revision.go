@@ -97,6 +97,9 @@ func (e *SnapshotEdit) revise(was, is Descriptor) {
 	r.database, r.objects, r.versions = database, r.objects+growth, r.versions+versionHash(is)-versionHash(was)
 	if database != 0 && r.objects == 0 {
 		treesOf(e.s).revisions.Delete(r)
+		if !h.local.private {
+			e.s.undatedRevisions = append(e.s.undatedRevisions, database) // for changedBy
+		}
 		return
 	}
 	if endsAllPlans && h.local.private {

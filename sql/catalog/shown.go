@@ -33,7 +33,7 @@ func (s *Shown) AtSnapshot(ctx context.Context, c *Collection) (*Collection, err
 		if err := c.src.RefreshTo(ctx, at); err != nil { // this node may not know a change that has committed, but is not acknowledged yet
 			return nil, err
 		}
-		kept, err := c.src.Snapshot().rewind(ctx, c.db, c.Path.Database, at)
+		kept, err := c.src.Snapshot().rewind(ctx, c.db, at)
 		if err != nil {
 			return nil, err
 		}
@@ -55,16 +55,15 @@ func (s *Shown) AtSnapshot(ctx context.Context, c *Collection) (*Collection, err
 	return d, nil
 }
 
-// rewind returns s without the changes that a database has had after at. s must have all changes up to at. The result is usually s itself.
+// rewind returns s without the changes after at. s must have all changes up to at. The result is usually s itself.
 // Otherwise rewind needs three round trips, and reads only the descriptors that have changed.
-func (s *Snapshot) rewind(ctx context.Context, db DB, database ID, at hlc.Timestamp) (*Snapshot, error) {
-	changedBy := s.TablesValidFrom(database)
-	if changedBy <= at {
+func (s *Snapshot) rewind(ctx context.Context, db DB, at hlc.Timestamp) (*Snapshot, error) {
+	if s.changedBy <= at {
 		return s, nil
 	}
 	var changed, existed []ID
 	var rows [][]byte
-	err := ScanChanges(ctx, PastTxn{Sender: db, At: changedBy}, SystemSpan(sysVersions), at, func(key, _ []byte) error {
+	err := ScanChanges(ctx, PastTxn{Sender: db, At: s.changedBy}, SystemSpan(sysVersions), at, func(key, _ []byte) error {
 		changed, rows = append(changed, idOfVersionKey(key)), append(rows, slices.Clone(key))
 		return nil
 	})

@@ -35,7 +35,7 @@ type Snapshot struct {
 	undated []*Table
 	// undatedRevisions has the databases whose revision.validFrom waits for Date.
 	undatedRevisions []ID
-	// changedBy is the latest revision.validFrom.
+	// changedBy is a time at which all changes in the snapshot had committed, except those of temporary objects.
 	changedBy hlc.Timestamp
 	// privateChanges is the source of revision.number for private objects.
 	privateChanges uint64
@@ -138,8 +138,9 @@ func (s *Snapshot) Date(now hlc.Timestamp) {
 		t.rt.committedBy = now
 	}
 	for _, database := range s.undatedRevisions {
+		s.changedBy = now
 		if r, ok := treesOf(s).revisions.Get(revision{database: database}); ok {
-			r.validFrom, s.changedBy = now, now
+			r.validFrom = now
 			treesOf(s).revisions.ReplaceOrInsert(r)
 		}
 	}

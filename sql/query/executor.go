@@ -117,6 +117,39 @@ func (ex *Executor) MarkForCall(stable bool) run.Call {
 	return ex.env.MarkForCall(ex.state.Txn.KV, stable)
 }
 
+// CallProcedure runs a CALL without an execution, so that the procedure can end the transaction.
+//
+// As in a query, the stable functions in the arguments must not see the writes of the volatile ones. The write mark that ensures this must end
+// before the procedure begins.
+func (ex *Executor) CallProcedure(ec *expr.EvalContext, f *plan.PFunc) (types.Datum, error) {
+	call, ok := f.Call.(*expr.Call)
+	if !ok {
+		return f.Call.Eval(ec, nil)
+	}
+	if traits := expr.TraitsOf(call.Args...); traits.Any(expr.MayWrite) && traits.Any(expr.ReadsSnapshot) {
+		args, err := ex.evalAtOneMark(ec, call.Args)
+		if err != nil {
+			return types.Null, err
+		}
+		call = new(*call)
+		call.Args = args
+	}
+	return call.Eval(ec, nil)
+}
+
+// evalAtOneMark returns the values of expressions as constants. Their stable functions share a write mark.
+func (ex *Executor) evalAtOneMark(ec *expr.EvalContext, list []expr.Expr) (values []expr.Expr, err error) {
+	defer ex.MarkForCall(true).Leave()
+	for _, e := range list {
+		d, err := e.Eval(ec, nil)
+		if err != nil {
+			return nil, err
+		}
+		values = append(values, expr.NewConst(e.Type(), d.Clone()))
+	}
+	return values, nil
+}
+
 // InnermostMark returns the write mark of the running query, or nil.
 func (ex *Executor) InnermostMark() txn.Mark { return ex.env.InnermostMark() }
 

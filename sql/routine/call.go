@@ -49,7 +49,7 @@ func (x *interpreter) call(q *plpgsql.SQL) error {
 			return err
 		}
 	}
-	result, err := call.Call.Eval(x.ec.Nested(slices.Clone(params)), nil)
+	result, err := x.host.CallProcedure(x.ec.Nested(slices.Clone(params)), call)
 	if err != nil || len(outputs) == 0 {
 		return err
 	}

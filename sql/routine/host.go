@@ -87,6 +87,8 @@ type Planner interface {
 	// Use registers the transaction as a user of the plan's tables. For a volatile function at READ COMMITTED, it also takes the snapshot for
 	// the next call of Statement. It returns false if the plan is outdated. attempt is the number of earlier plans for the same execution.
 	Use(p Plan, attempt int) (ok bool, err error)
+	// CallProcedure evaluates the arguments of a CALL, and runs its procedure.
+	CallProcedure(ec *expr.EvalContext, call *plan.PFunc) (types.Datum, error)
 	// CheckWritable returns an error if a statement writes and the transaction is read-only.
 	CheckWritable(p *plan.Physical, st ast.Statement) error
 	// ExecContext returns the context for a plan that runs while an expression is evaluated with ec.

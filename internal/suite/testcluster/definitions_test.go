@@ -501,6 +501,8 @@ func TestCatalogsBesideOwnChanges(t *testing.T) {
 		{"CREATE TABLE new ()", "ALTER TABLE own OWNER TO eve; REVOKE ALL ON own FROM eve; SELECT has_table_privilege(oid, 'SELECT') FROM pg_class WHERE relname = 'own'", `\[f\]`},
 		{"CREATE TABLE new ()", "DECLARE c CURSOR FOR SELECT lists('new'); FETCH c", `\[f\]`},
 		{"REVOKE ALL ON q FROM readers; SELECT setval('q', 7); DROP SEQUENCE q", "SELECT count(*), max(last_value) IS NULL FROM pg_sequences", `\[1 t\]`},
+		{"CREATE DATABASE new", "SELECT count(*) FROM pg_database WHERE datname = 'new'", `\[0\]`},
+		{"DROP DATABASE postgres", "SELECT count(*) FROM pg_database WHERE datname = 'postgres'", `\[1\]`},
 		{"COMMENT ON VIEW v IS 'new'", "SELECT obj_description('v'::regclass) IS NULL", `\[t\]`},
 		{"REVOKE ALL ON secret FROM readers; INSERT INTO secret SELECT generate_series(2, 9), 'new'; ANALYZE secret",
 			"SELECT count(*) FROM pg_stats WHERE tablename = 'secret'", `\[0\]`},

@@ -197,8 +197,8 @@ var functions = map[string]body{
 	},
 	"pg_get_serial_sequence(text, text) returns text": (*call).serialSequence,
 
-	"obj_description(oid) (oid, name) returns text": (*call).description,
-	"shobj_description(oid, name) returns text":     (*call).description,
+	"obj_description(oid) (oid, name) returns text": func(c *call) (types.Datum, error) { return c.description(false) },
+	"shobj_description(oid, name) returns text":     func(c *call) (types.Datum, error) { return c.description(true) },
 	"col_description(oid, int4) returns text":       (*call).columnDescription,
 
 	"pg_describe_object(oid, oid, int4) returns text": (*call).describeObject,
@@ -338,14 +338,14 @@ func (c *call) satisfiesHashPartition() (types.Datum, error) {
 	return types.NewBool(is), err
 }
 
-// description implements obj_description and shobj_description.
-func (c *call) description() (types.Datum, error) {
-	if len(c.args) > 1 && c.id(0) < catalog.FirstUserID {
+// description implements obj_description, and shobj_description for the objects that all databases share.
+func (c *call) description(shared bool) (types.Datum, error) {
+	if !shared && len(c.args) > 1 && c.id(0) < catalog.FirstUserID {
 		if text := system.BuiltinComment(c.args[0].OID(), c.args[1].Str()); text != "" {
 			return textDatum(text), nil
 		}
 	}
-	if len(c.args) > 1 && c.args[1].Str() == "pg_largeobject" {
+	if !shared && len(c.args) > 1 && c.args[1].Str() == "pg_largeobject" {
 		o, err := c.coll.LargeObjects().Lookup(c.ec.Ctx, c.id(0), kv.LockNone)
 		if err != nil || o == nil || o.Comment == "" {
 			return null, err
@@ -356,7 +356,9 @@ func (c *call) description() (types.Datum, error) {
 	if err != nil {
 		return null, err
 	}
-	return comment(c.ec.Ctx, coll, c.id(0)), nil
+	return comment(c.ec.Ctx, coll, c.id(0), func(class string) bool {
+		return shared == (class == "pg_database" || class == "pg_authid") && (len(c.args) == 1 || class == c.args[1].Str())
+	}), nil
 }
 
 func (c *call) columnDescription() (types.Datum, error) {

@@ -22,3 +22,10 @@ alter table t rename column a to aa;
 select col_description('t'::regclass, 1);
 drop table t cascade;
 select count(*) from pg_description where objoid >= 16384 and classoid = 'pg_class'::regclass and description = 'kept';
+-- The name of the catalog must match the object.
+create table classed (a int primary key);
+comment on table classed is 'a table';
+comment on index classed_pkey is 'an index';
+select c, obj_description('classed'::regclass, c), obj_description('classed_pkey'::regclass, c), shobj_description('classed'::regclass, c) from unnest('{pg_class,pg_proc,pg_database,nosuch}'::name[]) c;
+select obj_description(1, 'pg_class'), obj_description(1, 'pg_database'), obj_description(11, 'pg_class'), obj_description(11, 'pg_namespace'), shobj_description(1, 'pg_database');
+drop table classed;

@@ -289,3 +289,12 @@ rollback to s;
 select * from scan_locks;
 move all c;
 rollback;
+-- The stable functions in the arguments of CALL do not see the writes of the volatile ones.
+create table called (a int);
+create function add_called() returns int language sql as 'insert into called values (1) returning 0';
+create function count_called() returns bigint stable language plpgsql as 'begin return (select count(*) from called); end';
+create procedure echo_called(a int, b bigint) language plpgsql as $$begin raise notice '% %', b, count_called(); end$$;
+call echo_called(add_called(), count_called());
+do $$begin call echo_called(0, add_called() + count_called()); end$$;
+drop table called;
+drop routine add_called, count_called, echo_called;
