@@ -90,7 +90,7 @@ func (s *Snapshot) rewind(ctx context.Context, db DB, at hlc.Timestamp) (*Snapsh
 // conflicts reports whether a change of c depends on a change that the kept catalog lacks.
 func (s *Shown) conflicts(c *Collection) bool {
 	present := c.src.Snapshot()
-	if !c.HasChanges() || present.Fingerprint(c.Path.Database) == s.kept.Fingerprint(c.Path.Database) {
+	if !c.HasChanges() || !present.Changed(s.kept) {
 		return false
 	}
 	isNew := func(id ID) bool {

@@ -126,7 +126,7 @@ func (ex *Executor) CallProcedure(ec *expr.EvalContext, f *plan.PFunc) (types.Da
 	if !ok {
 		return f.Call.Eval(ec, nil)
 	}
-	if traits := expr.TraitsOf(call.Args...); traits.Any(expr.MayWrite) && traits.Any(expr.ReadsSnapshot) {
+	if traits := expr.TraitsOf(call.Args...); traits.Any(expr.MayWrite) && traits.Any(expr.ReadsSnapshot|expr.ChecksDomain) {
 		args, err := ex.evalAtOneMark(ec, call.Args)
 		if err != nil {
 			return types.Null, err

@@ -59,8 +59,15 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 }
 
 // CoverSnapshot makes the node's catalog include the changes of each transaction whose rows the active snapshot can see. This is free unless
-// such a transaction is just committing ("Changes with rows" in package lease). Afterwards, the caller must check its plan.
+// such a transaction is just committing ("Changes with rows" in package lease), or the node has lost its lease. Afterwards, the caller must check
+// its plan.
 func (s *State) CoverSnapshot() error {
+	// The commit checks the lease too, but the client gets its rows earlier. A new lease comes with the present catalog.
+	if !s.Node.Catalog.Covers(s.Txn.KV.ReadTimestamp()) {
+		if _, err := s.Node.Catalog.Await(s.Ctx); err != nil {
+			return err
+		}
+	}
 	if !s.Node.Catalog.ExpectsChange() {
 		return nil
 	}

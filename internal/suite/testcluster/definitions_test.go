@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
 
@@ -280,6 +281,8 @@ func TestPlanFitsSnapshot(t *testing.T) {
 			{"eve", `CREATE TEMPORARY TABLE own (); CREATE FUNCTION pg_temp.xs() RETURNS int8 STABLE LANGUAGE plpgsql AS
 				'BEGIN RETURN (SELECT count(*) FROM pg_class WHERE relname = ''x''); END'; SELECT pg_sleep(2), pg_temp.xs(), obj_description(tableoid) IS NULL FROM hot`},
 			{"other", "CREATE TABLE x (); COMMENT ON TABLE hot IS 'new'"}}, ` 0 t\]`},
+		"a comment after a wait in a read by key": {[]string{committed}, []step{
+			{"eve", "SELECT pg_sleep(2), obj_description('hot'::regclass) IS NULL FROM hot WHERE id = 1"}, {"other", "COMMENT ON TABLE hot IS 'new'"}}, ` t\]`},
 		"a renamed role beside a new large object": {[]string{committed}, []step{
 			{"holder", "BEGIN; ALTER ROLE eve RENAME TO ada"}, {"eve", "BEGIN; SELECT lo_create(7)"}, {"holder", "COMMIT"}}, `\[\[7\]\]`},
 		"an existing role beside a grant": {[]string{committed}, []step{
@@ -425,6 +428,30 @@ func TestStartingNodeExpectsCommit(t *testing.T) {
 		require.NoError(t, c.Restart(t.Context(), 2))
 		require.True(t, source(2).ExpectsChange())
 	})
+}
+
+// TestExpiredLeaseReadsNothing cuts a node off until the others have revoked a privilege without it. Its next statement must not return rows
+// with the old privileges, although its transaction does not commit.
+func TestExpiredLeaseReadsNothing(t *testing.T) {
+	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+		Simulate(t, func(t *testing.T) {
+			c, other := startHotRow(t)
+			exec(t, other, storySchema)
+			eve := connect(t, c, 2)
+			exec(t, eve, "SET ROLE eve; TABLE secret")
+			exec(t, eve, "BEGIN ISOLATION LEVEL "+level)
+			c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+			exec(t, other, revoke)
+			exec(t, other, writeSecret)
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				assert.Contains(t, fmt.Sprint(eve.Exec(t.Context(), "TABLE secret")), "permission denied", level)
+			})
+			time.Sleep(100 * time.Millisecond)
+			c.Net.Heal()
+			wg.Wait()
+		})
+	}
 }
 
 // TestViewStaysForTransaction replaces a view that an open transaction has read. The change must wait for this transaction.

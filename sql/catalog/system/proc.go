@@ -240,6 +240,11 @@ var staticComments = sync.OnceValue(func() map[commentKey]string {
 
 // BuiltinComment returns the comment on a built-in object of a catalog, or "" if there is none.
 func BuiltinComment(id types.OID, class string) string {
+	for _, e := range catalog.BuiltinExtensions {
+		if class == "pg_extension" && e.ID == catalog.ID(id) {
+			return e.Comment
+		}
+	}
 	return staticComments()[commentKey{id, types.OID(classIDs()[class])}]
 }
 

@@ -77,7 +77,6 @@ func (r *State) ChooseDefinitions(suspended bool) (err error) {
 		}
 		return nil
 	}
-	r.visible.readsRelations = len(p.Relations) > 0 || r.Stable && r.innermost.readsRelations
 	// The transaction itself may change the catalog before the execution has read it.
 	mayChange := suspended && p.Traits.Any(expr.ReadsSnapshot|expr.CallsSession) || p.ReadsDefinitions && (suspended || p.Traits.Any(expr.MayWrite))
 	switch {
