@@ -18,10 +18,7 @@ import (
 type RoutinePlanner struct{ *Executor }
 
 // Catalog implements routine.Planner.
-func (h RoutinePlanner) Catalog() bind.Catalog { return bind.CatalogOf(h.state.Catalog()) }
-
-// Functions implements routine.Planner.
-func (h RoutinePlanner) Functions() *catalog.Collection { return h.state.Catalog() }
+func (h RoutinePlanner) Catalog() *catalog.Collection { return h.state.Catalog() }
 
 // PlanContext implements routine.Planner.
 func (h RoutinePlanner) PlanContext() *bind.Context {

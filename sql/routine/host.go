@@ -70,9 +70,7 @@ type Plan interface{ Physical() *plan.Physical }
 // Planner plans and runs the statements of bodies.
 type Planner interface {
 	// Catalog returns the catalog as the session sees it.
-	Catalog() bind.Catalog
-	// Functions returns the collection with the present definitions of functions.
-	Functions() *catalog.Collection
+	Catalog() *catalog.Collection
 
 	// PlanContext returns a new context for Plan. The caller adds the parameters.
 	PlanContext() *bind.Context

@@ -34,8 +34,8 @@ func (h *fakeHost) note(format string, args ...any) {
 	h.log = append(h.log, fmt.Sprintf(format, args...))
 }
 
-func (h *fakeHost) Catalog() bind.Catalog {
-	return bind.Catalog{Relations: emptyCatalog{}, SearchPath: emptyCatalog{}, Callables: emptyCatalog{}}
+func (h *fakeHost) Catalog() *catalog.Collection {
+	return catalog.NewDetached(catalog.EmptySource{}, catalog.NewSnapshot(), 0)
 }
 func (h *fakeHost) EvalContext() *expr.EvalContext { return h.ec }
 func (h *fakeHost) Notice(e *sqlstate.Error)       { h.note("%s: %s", e.Severity, e.Message) }

@@ -139,7 +139,7 @@ func collated(t *types.T, collation types.OID) *types.T {
 // definitionOf returns the function that a call runs. As in PostgreSQL, a cursor calls the new body after its transaction has replaced
 // the function. The plan has fixed the language and the types of the call, so it keeps its own definition if one of them has changed.
 func (r *Runner) definitionOf(c *expr.Call) *catalog.Function {
-	f, coll := c.Fn.Routine.(*catalog.Function), r.host.Functions()
+	f, coll := c.Fn.Routine.(*catalog.Function), r.host.Catalog()
 	if !coll.HasChanges() {
 		return f
 	}

@@ -77,7 +77,7 @@ func (c *triggerProgram) withVirtual(ec *expr.EvalContext, row types.Row) (full 
 
 // codeOf returns the function of a trigger and its program.
 func (r *Runner) codeOf(e *write.TriggerEvent) (*catalog.Function, *triggerProgram, error) {
-	f := cmp.Or(e.Function, r.host.Functions().FunctionOf(e.Trigger))
+	f := cmp.Or(e.Function, r.host.Catalog().FunctionOf(e.Trigger))
 	if f == nil {
 		return nil, nil, sqlstate.New(sqlstate.UndefinedFunction, "function %d of trigger %q does not exist", e.Trigger.Function, e.Trigger.Name)
 	}

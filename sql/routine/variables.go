@@ -67,7 +67,7 @@ func (x *interpreter) declare(d *plpgsql.Variable) (*variable, error) {
 		if d.LikeColumn == nil {
 			v.t = collated(v.t, x.collation)
 		}
-		own, err := bind.Collation(x.ec.Ctx, x.host.Catalog(), d.Collation, v.t)
+		own, err := bind.Collation(x.ec.Ctx, bind.CatalogOf(x.host.Catalog()), d.Collation, v.t)
 		if err != nil {
 			return nil, err
 		}
@@ -125,7 +125,7 @@ func (x *interpreter) declaredType(d *plpgsql.Variable) (*types.T, error) {
 		}
 		x.typeNames[d] = name
 	}
-	t, err := bind.ResolveType(x.ec.Ctx, x.host.Catalog(), x.typeNames[d])
+	t, err := bind.ResolveType(x.ec.Ctx, bind.CatalogOf(x.host.Catalog()), x.typeNames[d])
 	if err == nil && t.OID != types.OIDRecord && (t.Kind == 'p' || t.IsArray() && t.Elem.Kind == 'p') {
 		return nil, sqlstate.New(sqlstate.FeatureNotSupported, "variable \"%s\" has pseudo-type %s", d.Name, t.Plain())
 	}
@@ -141,7 +141,7 @@ func (x *interpreter) rowType(parts []string) (*types.T, error) {
 	if len(parts) > 2 {
 		name.Catalog = parts[len(parts)-3]
 	}
-	coll := x.host.Catalog()
+	coll := bind.CatalogOf(x.host.Catalog())
 	rel, err := coll.ResolveRelation(x.ec.Ctx, bind.ObjectName(name))
 	if err == nil {
 		return catalog.RowType(rel), nil
@@ -257,7 +257,7 @@ func (x *interpreter) convert(d types.Datum, from, to *types.T) (types.Datum, er
 		}
 		return d, x.ec.Settings.CheckDomain(to, d)
 	}
-	if from.OID != to.OID && bind.AssignsByUserCast(x.host.Catalog(), from, to) {
+	if from.OID != to.OID && bind.AssignsByUserCast(bind.CatalogOf(x.host.Catalog()), from, to) {
 		return x.userCast(d, from, to)
 	}
 	if d.IsNull() {
@@ -421,7 +421,7 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 		to = def.Value
 	}
 	mayBeLiteral := from.OID == types.OIDText && to.OID != types.OIDText
-	if mayBeLiteral || t.IsArray() && from.OID != to.OID && bind.AssignsByUserCast(x.host.Catalog(), from, to) {
+	if mayBeLiteral || t.IsArray() && from.OID != to.OID && bind.AssignsByUserCast(bind.CatalogOf(x.host.Catalog()), from, to) {
 		var err error
 		if d, err = x.convert(d, from, to); err != nil {
 			return types.Null, err
