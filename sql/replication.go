@@ -56,6 +56,9 @@ func (s *Session) replicationCommand(text string) (done bool, err error) {
 		err = checkTxnState(s.state, nil)
 	}
 	if err == nil {
+		err = s.state.AwaitPresentCatalog()
+	}
+	if err == nil {
 		err = s.sender.Run(c)
 	}
 	if err == nil && s.state.Txn.Block == session.BlockNone && s.state.Txn.KV != nil {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/routine"
@@ -226,6 +227,12 @@ func (s *Session) utility(p *portal) (session.Tag, error) {
 	if u.traits&changesSession != 0 && s.state.Limits&session.Restricted != 0 {
 		command, _, _ := strings.Cut(st.Tag(), " ")
 		return session.Tag{}, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot execute %s within security-restricted operation", command)
+	}
+	// The control of transactions needs no privileges. As in queries, root can use SHOW and SET on a node that is cut off.
+	if u.traits&(controlsTxn|needsNoCommit) == 0 && (u.traits&noSnapshot == 0 || s.state.ClientRoleID != catalog.RoleRoot) {
+		if err := s.state.AwaitPresentCatalog(); err != nil {
+			return session.Tag{}, err
+		}
 	}
 	tag, err := u.run(s, p)
 	tag.Name = cmp.Or(tag.Name, st.Tag())

@@ -60,10 +60,17 @@ type OpenID interface {
 
 var errNoPart = errors.New("this program has no client for the method; embedded nodes support neither ldap nor oauth")
 
+// LeasedCatalog is the catalog of a node.
+type LeasedCatalog interface {
+	catalog.Source
+	// Await waits until the node has a catalog lease.
+	Await(ctx context.Context) (deadline hlc.Timestamp, err error)
+}
+
 // Authenticator implements pgwire.Authenticator. It is safe for concurrent use.
 type Authenticator struct {
 	Clock   *hlc.Clock
-	Catalog catalog.Source
+	Catalog LeasedCatalog
 	Secrets *secret.Keyring
 	Log     *slog.Logger
 	// Insecure makes the built-in rules trust all clients.
@@ -284,6 +291,11 @@ func Expired(r *catalog.Role, now time.Time) bool {
 // role returns the role with a name, or nil if there is none. A role that was just created may be missing in the node's catalog
 // snapshot. Then the catalog is read again.
 func (a *Authenticator) role(ctx context.Context, name string) (*catalog.Role, error) {
+	if name != catalog.RootUser { // a node without a catalog lease may have missed a new password; root has none
+		if _, err := a.Catalog.Await(ctx); err != nil {
+			return nil, err
+		}
+	}
 	roles := catalog.NewCollection(a.Catalog, nil, nil)
 	if r, err := roles.Role(ctx, name); err == nil {
 		return r, nil

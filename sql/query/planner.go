@@ -142,10 +142,7 @@ func (pl *Planner) IsOutdated(c *Plan) bool {
 
 // FitsSnapshot reports whether a plan has the definitions and privileges of all transactions whose rows the active snapshot can see.
 func (pl *Planner) FitsSnapshot(c *Plan) (bool, error) {
-	if !c.Plan.UsesSnapshot() {
-		return !pl.IsOutdated(c), nil
-	}
-	err := pl.state.CoverSnapshot()
+	err := pl.state.CoverSnapshot(c.Plan)
 	return err == nil && !pl.IsOutdated(c), err
 }
 

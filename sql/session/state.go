@@ -287,6 +287,11 @@ var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severit
 
 // login determines the user and the database of a session.
 func (s *State) login(ctx context.Context) error {
+	if s.Args.User != catalog.RootUser { // see AwaitPresentCatalog; root cannot lose LOGIN
+		if _, err := s.Node.Catalog.Await(ctx); err != nil {
+			return err
+		}
+	}
 	coll := catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), nil)
 	role, err := coll.Role(ctx, s.Args.User)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -430,28 +431,42 @@ func TestStartingNodeExpectsCommit(t *testing.T) {
 	})
 }
 
-// TestExpiredLeaseReadsNothing cuts a node off until the others have revoked a privilege without it. Its next statement must not return rows
-// with the old privileges, although its transaction does not commit.
-func TestExpiredLeaseReadsNothing(t *testing.T) {
-	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
-		Simulate(t, func(t *testing.T) {
-			c, other := startHotRow(t)
-			exec(t, other, storySchema)
-			eve := connect(t, c, 2)
-			exec(t, eve, "SET ROLE eve; TABLE secret")
-			exec(t, eve, "BEGIN ISOLATION LEVEL "+level)
-			c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
-			exec(t, other, revoke)
-			exec(t, other, writeSecret)
-			var wg sync.WaitGroup
-			wg.Go(func() {
-				assert.Contains(t, fmt.Sprint(eve.Exec(t.Context(), "TABLE secret")), "permission denied", level)
-			})
-			time.Sleep(100 * time.Millisecond)
-			c.Net.Heal()
-			wg.Wait()
+// TestExpiredLeaseUsesNoPrivileges cuts a node off until the others have revoked privileges without it. The node must not use these privileges,
+// even if the transaction never commits.
+func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, other := startHotRow(t)
+		exec(t, other, storySchema+"; CREATE SEQUENCE q; GRANT ALL ON q TO readers; ALTER ROLE eve LOGIN; CREATE ROLE leaver LOGIN")
+		logIn := func(user string) (*pgconn.PgConn, error) {
+			config := ConnConfig(c, 2, "defaultdb")
+			config.User = user
+			return pgconn.ConnectConfig(t.Context(), config)
+		}
+		waiting := map[*pgconn.PgConn]string{}
+		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+			for _, text := range []string{"TABLE secret", "SELECT setval('q', 7)", "SET ROLE readers"} {
+				eve, err := logIn("eve")
+				require.NoError(t, err)
+				defer eve.Close(t.Context())
+				require.NoError(t, eve.Exec(t.Context(), "BEGIN ISOLATION LEVEL "+level).Close())
+				waiting[eve] = text
+			}
+		}
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+		exec(t, other, revoke+"; ALTER ROLE leaver NOLOGIN")
+		exec(t, other, writeSecret)
+		var wg sync.WaitGroup
+		for eve, text := range waiting {
+			wg.Go(func() { assert.ErrorContains(t, eve.Exec(t.Context(), text).Close(), "permission denied", text) })
+		}
+		wg.Go(func() {
+			_, err := logIn("leaver")
+			assert.ErrorContains(t, err, "not permitted to log in")
 		})
-	}
+		time.Sleep(100 * time.Millisecond)
+		c.Net.Heal()
+		wg.Wait()
+	})
 }
 
 // TestViewStaysForTransaction replaces a view that an open transaction has read. The change must wait for this transaction.
