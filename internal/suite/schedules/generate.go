@@ -333,7 +333,7 @@ func (g *generator) schedule(schema schema) schedule {
 	common := g.clientStatement()
 	for session := range scripts {
 		// Only one session locks a table. In Spanlite, a second LOCK TABLE can pass a statement that waits for the first (docs/sql.md).
-		scripts[session] = g.script(common, session == 0 && g.on(tableLocks) && g.oneIn(4))
+		scripts[session] = g.script(common, session == 0 && g.on(tableLocks) && g.oneIn(4), !slices.ContainsFunc(schema.routines, mayBeInlined))
 	}
 	for slices.ContainsFunc(scripts, func(script []part) bool { return len(script) > 0 }) {
 		// The last step of a script tends to come late, so that others meet its locks.
@@ -368,9 +368,15 @@ func (g *generator) rows() (sql string) {
 	return sql
 }
 
+// mayBeInlined reports whether a routine is an SQL function with one statement. PostgreSQL's planner locks the tables of such a function even
+// if it then decides not to inline it. The caller thus waits before its snapshot, and Spanlite only when it runs the function (docs/sql.md).
+func mayBeInlined(routine part) bool {
+	return strings.Contains(routine.open, "language sql") && len(routine.inner) == 0
+}
+
 // script returns the steps of a session: a transaction block, or statements outside of one. If locksTable is true, a block
-// begins with LOCK TABLE.
-func (g *generator) script(common part, locksTable bool) (steps []part) {
+// begins with LOCK TABLE. mayBlockReaders permits its strongest mode.
+func (g *generator) script(common part, locksTable, mayBlockReaders bool) (steps []part) {
 	for range 1 + g.IntN(3) {
 		steps = append(steps, oneOf(g, common, g.clientStatement(), g.clientStatement()))
 	}
@@ -415,6 +421,9 @@ func (g *generator) script(common part, locksTable bool) (steps []part) {
 	}
 	if locksTable {
 		mode := oneOf(g, "share", "share row exclusive", "exclusive", "access exclusive")
+		if !mayBlockReaders {
+			mode = strings.TrimPrefix(mode, "access ")
+		}
 		steps = slices.Insert(steps, 0, leaf("lock table %s in %s mode;", tables[g.table(0)], mode))
 	}
 	begin, end := leaf("begin;"), []part{leaf("%s;", oneOf(g, "commit", "commit", "commit", "commit", "rollback"))}
