@@ -1,5 +1,7 @@
 # The commands of the scripts in this folder (manual_test.go). Each block of the page is a file in ~/blocks, whose suffix is its language.
 # A command that names a block takes the first remaining one that begins with the given text, and removes its file.
+#
+# The test fails if a process outlives the script. So the scripts avoid process substitution, for which bash does not wait.
 
 export SPANLITE_SQL_ADDR=127.0.0.1:7432 SPANLITE_{LISTEN_ADDR,HOST}=127.0.0.1:7433 SPANLITE_HTTP_ADDR=127.0.0.1:7480
 shopt -s nullglob
@@ -43,7 +45,7 @@ run_sql() {
     local shown returned
     while read -r shown <&3 && read -r returned <&4; do
         [ "$shown" = "$returned" ] || fail "the manual shows \"$shown\", but the statement returns \"$returned\""
-    done 3< <(sed -nE 's/.*-- returns //p' <<<"$text") 4< <(awk '$0 == "expected:" { print last } { last = $0 }' ~/rows)
+    done 3<<<"$(sed -nE 's/.*-- returns //p' <<<"$text")" 4<<<"$(awk '$0 == "expected:" { print last } { last = $0 }' ~/rows)"
 }
 
 # shows START COMMAND... requires that each line of a block is a part of a line of the command's output. Numbers may differ.
@@ -58,7 +60,7 @@ has_lines() {
     output=$({ "$@" || true; } | tee /dev/stderr | sed -E 's/[0-9]+/0/g')
     while read -r line; do
         grep -qF -- "$line" <<<"$output" || { echo "missing: $line" >&2 && return 1; }
-    done < <(sed -E 's/[0-9]+/0/g' <<<"$text")
+    done <<<"$(sed -E 's/[0-9]+/0/g' <<<"$text")"
 }
 
 # quotes START FILE requires that a block is a part of a source file, which other tests compile and run.
