@@ -56,7 +56,7 @@ func (s *Session) replicationCommand(text string) (done bool, err error) {
 		err = checkTxnState(s.state, nil)
 	}
 	if err == nil {
-		err = s.state.AwaitPresentCatalog()
+		err = s.state.AwaitLease(false)
 	}
 	if err == nil {
 		err = s.sender.Run(c)

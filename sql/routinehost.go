@@ -43,6 +43,7 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	if err := stackdepth.Check(); err != nil {
 		return err
 	}
+	s.FreshenSnapshot()
 	s.Txn.Calls++
 	in := s.Frame
 	in.Applying = false

@@ -486,7 +486,7 @@ func (b *block) prepareCommit() (err error) {
 	if err := b.advisory.CheckFence(); err != nil {
 		return err
 	}
-	if _, err := b.state.AwaitCatalogLease(); err != nil {
+	if _, err := b.state.AwaitLeaseForCommit(); err != nil {
 		return err
 	}
 	if b.state.Txn.Catalog.HasChanges() {
@@ -504,7 +504,7 @@ func (b *block) prepareAttempt() (hlc.Timestamp, error) {
 	if err != nil {
 		return 0, err
 	}
-	leased, err := b.state.AwaitCatalogLease()
+	leased, err := b.state.AwaitLeaseForCommit()
 	if expected != 0 && leased != 0 {
 		return min(expected, leased), err
 	}

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/routine"
@@ -228,9 +227,8 @@ func (s *Session) utility(p *portal) (session.Tag, error) {
 		command, _, _ := strings.Cut(st.Tag(), " ")
 		return session.Tag{}, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot execute %s within security-restricted operation", command)
 	}
-	// The control of transactions needs no privileges. As in queries, root can use SHOW and SET on a node that is cut off.
-	if u.traits&(controlsTxn|needsNoCommit) == 0 && (u.traits&noSnapshot == 0 || s.state.ClientRoleID != catalog.RoleRoot) {
-		if err := s.state.AwaitPresentCatalog(); err != nil {
+	if u.traits&endsFailure == 0 { // a rollback must always work, and a commit has its own wait
+		if err := s.state.AwaitLease(u.traits&noSnapshot != 0); err != nil {
 			return session.Tag{}, err
 		}
 	}

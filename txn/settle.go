@@ -57,6 +57,13 @@ func (t *Txn) StepStatement() bool {
 	return true
 }
 
+// Freshen is like StepStatement, but does not count as the first statement of the transaction.
+func (t *Txn) Freshen() {
+	if was := t.snapshot.binding; t.StepStatement() && was == provisional {
+		t.snapshot.binding = provisional
+	}
+}
+
 // StepStale starts a new query like StepStatement, but takes the new snapshot at ts, which is in the past. This snapshot has no uncertainty
 // interval, and the nearest replica may serve its reads. A transaction with writes or locks takes a snapshot of the present instead.
 func (t *Txn) StepStale(ts hlc.Timestamp) {

@@ -117,6 +117,8 @@ const (
 	TidyVoidVersions Mutation = "tidy-void-versions"
 	// TrustStores accepts a store that lacks a start of its node, or a part of one.
 	TrustStores Mutation = "trust-stores"
+	// SkipCatalogLease lets a node without a catalog lease begin statements.
+	SkipCatalogLease Mutation = "skip-catalog-lease"
 	// DropUnmatchedRows is a deliberate bug: the planner turns an outer join into an inner join under an IS NULL filter. That is valid only
 	// under IS NOT NULL.
 	DropUnmatchedRows Mutation = "drop-unmatched-rows"
@@ -142,5 +144,5 @@ var Mutations = []Mutation{
 	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots, SkipCommitWait,
 	SkipRecall, ForgetFollowerReads, IgnoreSilentHolders, EndRecallsEarly, GrantBesideWrites, KeepReadLeases, ForgetReadLeases,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
-	TidyVoidVersions,
+	TidyVoidVersions, SkipCatalogLease,
 }

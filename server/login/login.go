@@ -149,6 +149,12 @@ func (a *Authenticator) Challenge(l pgwire.Login) (pgwire.Challenge, error) {
 	if l.User == sql.RootUser && l.Certificate == sql.RootUser {
 		return pgwire.Challenge{Method: pgwire.Certificate}, nil
 	}
+	// A node without a catalog lease may have missed new rules, memberships or passwords.
+	if l.User != sql.RootUser || !a.Insecure {
+		if _, err := a.Catalog.Await(context.Background()); err != nil {
+			return pgwire.Challenge{}, err
+		}
+	}
 	rules, err := a.rules()
 	if err != nil {
 		return pgwire.Challenge{}, err
@@ -291,11 +297,6 @@ func Expired(r *catalog.Role, now time.Time) bool {
 // role returns the role with a name, or nil if there is none. A role that was just created may be missing in the node's catalog
 // snapshot. Then the catalog is read again.
 func (a *Authenticator) role(ctx context.Context, name string) (*catalog.Role, error) {
-	if name != catalog.RootUser { // a node without a catalog lease may have missed a new password; root has none
-		if _, err := a.Catalog.Await(ctx); err != nil {
-			return nil, err
-		}
-	}
 	roles := catalog.NewCollection(a.Catalog, nil, nil)
 	if r, err := roles.Role(ctx, name); err == nil {
 		return r, nil

@@ -352,8 +352,8 @@ func (c *Collection) CommitAfterDefinitions() {
 	}
 }
 
-// AdoptLease moves the transaction to the node's present catalog lease, after a skip of the clock has ended the old one. It does
-// nothing if the transaction has used a table or changed an object.
+// AdoptLease moves the transaction to the node's present catalog lease. It does nothing if the transaction has used a table or changed
+// an object.
 func AdoptLease(c *Collection) {
 	if len(c.Locks.used)+len(c.Locks.locks) == 0 && !c.HasChanges() {
 		c.epoch = c.src.Epoch()

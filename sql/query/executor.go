@@ -155,6 +155,7 @@ func (ex *Executor) InnermostMark() txn.Mark { return ex.env.InnermostMark() }
 
 // QueryCatalog calls exec.Env.QueryCatalog.
 func (ex *Executor) QueryCatalog() (*catalog.Collection, error) {
+	ex.state.FreshenSnapshot()
 	return ex.env.QueryCatalog(ex.state.Ctx, ex.state.Txn.KV, ex.state.Catalog())
 }
 

@@ -356,7 +356,7 @@ func (a *agent) conclude() error {
 	s, t, r := a.State, a.State.Txn.KV, &a.reply
 	s.Txn.Catalog.CommitAfterDefinitions()
 	if permit := &a.req.permit; permit.At != 0 && a.size <= txn.MemoMax && len(r.notifications)+len(r.notices)+len(r.warnings) == 0 && s.Node.Catalog.Check() == nil {
-		deadline, err := s.AwaitCatalogLease()
+		deadline, err := s.AwaitLeaseForCommit()
 		if err != nil {
 			return err
 		}

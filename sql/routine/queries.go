@@ -36,8 +36,12 @@ const replansMax = 50
 func (x *interpreter) usable(plan func(again bool) (Plan, error)) (Plan, error) {
 	for attempt := range replansMax {
 		p, err := plan(attempt > 0)
-		if err != nil || len(p.Physical().Tables)+len(p.Physical().Views) == 0 {
-			return p, err
+		if err != nil {
+			return nil, err
+		}
+		// Use also waits for the catalog lease, which a call such as setval needs for its privileges.
+		if q := p.Physical(); len(q.Tables)+len(q.Views) == 0 && !q.Traits.Any(expr.HasEffects) {
+			return p, nil
 		}
 		if ok, err := x.host.Use(p, attempt); ok || err != nil {
 			return p, err

@@ -58,37 +58,26 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 	return nil
 }
 
-// AwaitPresentCatalog waits until the node has a catalog lease. Without one, for example after a pause of its process, the node may have missed
-// a REVOKE. The commit checks the lease too, but a statement can send rows or have lasting effects before that. A new lease comes with the present
-// catalog, so the caller must check privileges afterwards.
-func (s *State) AwaitPresentCatalog() error {
-	if s.Node.Catalog.Check() == nil {
-		return nil
+// FreshenSnapshot replaces the snapshot that an earlier statement has left, if the isolation level permits this. It acts once in each statement.
+//
+// A statement can run functions before TakeSnapshot, for example in the arguments of EXECUTE, or in the CHECK of a parameter's domain.
+// A stable function takes no snapshot of its own, so it would miss all commits since the previous statement.
+func (s *State) FreshenSnapshot() {
+	if t := &s.Txn; t.KV != nil && t.freshFor != t.Begun && len(s.Active) == 0 {
+		t.freshFor = t.Begun
+		if t.KV.Freshen(); t.onStandby && t.Isolation == kv.ReadCommitted {
+			s.MaybeReadStandby()
+		}
 	}
-	_, err := s.Node.Catalog.Await(s.Ctx)
-	if err == nil && s.Txn.KV != nil {
-		catalog.AdoptLease(s.Txn.Catalog)
-	}
-	return err
-}
-
-// needsLease reports whether a plan must wait in AwaitPresentCatalog. A snapshot within the lease needs no wait, unless a function such as setval
-// acts outside of it. The role root has no privileges to lose, so it can inspect a node that is cut off.
-func (s *State) needsLease(p *plan.Physical) bool {
-	if s.ClientRoleID == catalog.RoleRoot && len(p.Tables) == 0 && !p.MayCallUserCode() && !p.Traits.Any(expr.HasEffects|expr.ReadsLargeObjects) {
-		return false
-	}
-	return p.Traits.Any(expr.AsksSession|expr.HasEffects|expr.ReadsSequence) || p.UsesSnapshot() && !s.Node.Catalog.Covers(s.Txn.KV.ReadTimestamp())
 }
 
 // CoverSnapshot makes the node's catalog include the changes of each transaction whose rows a plan can see at the active snapshot. This is free
 // unless such a transaction is just committing ("Changes with rows" in package lease), or the node has lost its lease. Afterwards, the caller
 // must check the plan.
 func (s *State) CoverSnapshot(p *plan.Physical) error {
-	if s.needsLease(p) {
-		if err := s.AwaitPresentCatalog(); err != nil {
-			return err
-		}
+	inspects := len(p.Tables) == 0 && !p.MayCallUserCode() && !p.Traits.Any(expr.HasEffects|expr.ReadsLargeObjects)
+	if err := s.AwaitLease(inspects); err != nil {
+		return err
 	}
 	if !s.Node.Catalog.ExpectsChange() || !p.UsesSnapshot() {
 		return nil

@@ -287,7 +287,7 @@ var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severit
 
 // login determines the user and the database of a session.
 func (s *State) login(ctx context.Context) error {
-	if s.Args.User != catalog.RootUser { // see AwaitPresentCatalog; root cannot lose LOGIN
+	if s.Args.User != catalog.RootUser { // see lease.go; root cannot lose LOGIN
 		if _, err := s.Node.Catalog.Await(ctx); err != nil {
 			return err
 		}

@@ -81,13 +81,15 @@ type Txn struct {
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
 	Reading bool
 	Attempt Attempt
+	// freshFor is the value of Begun for which FreshenSnapshot has nothing to do.
+	freshFor uint64
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
 	onStandby bool
-	// generation is that of the node's catalog when the transaction began.
-	generation uint64
-	Numbers    TxnNumbers
+	// unleased is the catalog with which the transaction has first run a statement without a catalog lease, or nil (lease.go).
+	unleased *catalog.Snapshot
+	Numbers  TxnNumbers
 }
 
 // ImplicitBlock describes a transaction in the state BlockImplicit.
@@ -175,6 +177,7 @@ func (s *State) StartModes() {
 // EnsureTxn returns the KV transaction, and opens it on first use. The first call also takes the snapshot of a DEFERRABLE transaction.
 func (s *State) EnsureTxn() *txn.Txn {
 	t := s.EnsureTxnWithoutSnapshot()
+	s.FreshenSnapshot()
 	if !s.Txn.mayRead {
 		s.Txn.mayRead = true
 		s.maybeTakeSafeSnapshot()
@@ -198,7 +201,7 @@ func (s *State) openTxn() {
 	if s.Txn.Block == BlockNone {
 		s.StartModes()
 	}
-	s.Txn.mayRead, s.Txn.onStandby = false, false
+	s.Txn.mayRead, s.Txn.onStandby, s.Txn.freshFor = false, false, s.Txn.Begun
 	s.Txn.KV = s.Node.DB.Begin(txn.Options{
 		Isolation:         s.Txn.Isolation,
 		Name:              s.Vars.ApplicationName,
@@ -228,7 +231,7 @@ func (s *State) openTxn() {
 
 // attachCatalog gives a new KV transaction its catalog and its journal.
 func (s *State) attachCatalog() {
-	s.Txn.generation = s.Node.Catalog.Generation()
+	s.Txn.unleased = nil
 	s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
 	s.Txn.Catalog.Locks.Waits, s.Txn.Catalog.Locks.Time = s.Node.Waits, s.Node.Clock.Time()
 	s.TxnCatalog.Store(s.Txn.Catalog)
@@ -320,29 +323,6 @@ func (s *State) TransactionID() kv.TxnID {
 		return kv.TxnID{}
 	}
 	return s.Txn.KV.ID()
-}
-
-// AwaitCatalogLease waits until the node has a catalog lease. It returns an error if the lease was interrupted during the transaction.
-// deadline is the last timestamp at which the transaction may commit, or 0 if there is no limit.
-func (s *State) AwaitCatalogLease() (deadline hlc.Timestamp, err error) {
-	if s.Txn.CommittedSeparately {
-		return 0, nil // an error would make the session run the schema change a second time
-	}
-	if deadline, err = s.Node.Catalog.Await(s.Ctx); err != nil {
-		return 0, err
-	}
-	if err = s.Txn.Catalog.Check(); err != nil && s.needsNoLease() {
-		err = nil
-	}
-	return deadline, err
-}
-
-// needsNoLease reports whether an interruption of the lease cannot have affected the transaction: it has neither tables nor writes, and no
-// definition has changed. A statement such as SELECT pg_sleep(3600) would otherwise run again.
-func (s *State) needsNoLease() bool {
-	t := &s.Txn
-	return t.generation == s.Node.Catalog.Generation() && !t.KV.HasWrites() && !t.Catalog.HasChanges() &&
-		len(t.Catalog.Locks.AppendUses(nil)) == 0 && len(t.Catalog.Locks.TableLocks()) == 0
 }
 
 // NoTransactionBlock returns the error for a command that needs a transaction block.

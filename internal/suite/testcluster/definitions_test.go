@@ -284,6 +284,15 @@ func TestPlanFitsSnapshot(t *testing.T) {
 			{"other", "CREATE TABLE x (); COMMENT ON TABLE hot IS 'new'"}}, ` 0 t\]`},
 		"a comment after a wait in a read by key": {[]string{committed}, []step{
 			{"eve", "SELECT pg_sleep(2), obj_description('hot'::regclass) IS NULL FROM hot WHERE id = 1"}, {"other", "COMMENT ON TABLE hot IS 'new'"}}, ` t\]`},
+		"a comment after a wait without tables": {[]string{committed}, []step{
+			{"eve", "SELECT pg_sleep(2), obj_description('hot'::regclass) IS NULL"}, {"other", "COMMENT ON TABLE hot IS 'new'"}}, ` t\]`},
+		"a comment in the arguments of EXECUTE": {[]string{committed}, []step{
+			{"eve", "BEGIN; PREPARE p(text) AS SELECT $1; TABLE hot"}, {"other", "COMMENT ON TABLE hot IS 'new'"},
+			{"eve", "EXECUTE p(obj_description('hot'::regclass))"}}, `\[new\]`},
+		"a comment in an expression of a volatile function": {[]string{committed}, []step{
+			{"eve", `CREATE TEMPORARY TABLE own (); CREATE FUNCTION pg_temp.later() RETURNS text LANGUAGE plpgsql AS
+				'BEGIN PERFORM pg_sleep(2); RETURN obj_description(''hot''::regclass); END'; SELECT pg_temp.later()`},
+			{"other", "COMMENT ON TABLE hot IS 'new'"}}, `\[new\]`},
 		"a renamed role beside a new large object": {[]string{committed}, []step{
 			{"holder", "BEGIN; ALTER ROLE eve RENAME TO ada"}, {"eve", "BEGIN; SELECT lo_create(7)"}, {"holder", "COMMIT"}}, `\[\[7\]\]`},
 		"an existing role beside a grant": {[]string{committed}, []step{
@@ -437,6 +446,9 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c, other := startHotRow(t)
 		exec(t, other, storySchema+"; CREATE SEQUENCE q; GRANT ALL ON q TO readers; ALTER ROLE eve LOGIN; CREATE ROLE leaver LOGIN")
+		exec(t, other, "CREATE ROLE boss SUPERUSER LOGIN")
+		exec(t, other, "ALTER SYSTEM SET max_prepared_transactions = 1")
+		exec(t, other, "BEGIN; INSERT INTO hot (id) VALUES (77); PREPARE TRANSACTION 'p'")
 		logIn := func(user string) (*pgconn.PgConn, error) {
 			config := ConnConfig(c, 2, "defaultdb")
 			config.User = user
@@ -452,10 +464,24 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 				waiting[eve] = text
 			}
 		}
-		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
-		exec(t, other, revoke+"; ALTER ROLE leaver NOLOGIN")
-		exec(t, other, writeSecret)
+		boss, err := logIn("boss")
+		require.NoError(t, err)
+		defer boss.Close(t.Context())
+		waiting[boss] = "COMMIT PREPARED 'p'"
+		running, err := logIn("eve")
+		require.NoError(t, err)
+		defer running.Close(t.Context())
 		var wg sync.WaitGroup
+		const outage = 20 * time.Second
+		healed := time.Now().Add(outage)
+		wg.Go(func() {
+			text := fmt.Sprintf("DO 'BEGIN PERFORM pg_sleep(%f); PERFORM setval(''q'', 7); END'", outage.Seconds()-0.05)
+			assert.ErrorContains(t, running.Exec(t.Context(), text).Close(), "permission denied")
+		})
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+		exec(t, other, revoke+"; ALTER ROLE leaver NOLOGIN; ALTER ROLE boss NOSUPERUSER")
+		exec(t, other, writeSecret)
+		time.Sleep(time.Until(healed) - 100*time.Millisecond)
 		for eve, text := range waiting {
 			wg.Go(func() { assert.ErrorContains(t, eve.Exec(t.Context(), text).Close(), "permission denied", text) })
 		}
@@ -464,6 +490,59 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 			assert.ErrorContains(t, err, "not permitted to log in")
 		})
 		time.Sleep(100 * time.Millisecond)
+		c.Net.Heal()
+		wg.Wait()
+		require.Equal(t, [][]string{{"1"}}, exec(t, other, "SELECT last_value FROM q"))
+	})
+}
+
+// TestEarlyFunctionsSeeCommits runs a stable function at each place where a statement can call one before its own query begins. The function
+// must see the commits since the previous statement, unless that statement has fixed the snapshot of the transaction.
+func TestEarlyFunctionsSeeCommits(t *testing.T) {
+	const schema = `CREATE TABLE codes (c text); CREATE TABLE log (n int8); GRANT ALL ON codes, log TO eve; GRANT CREATE ON SCHEMA public TO eve;
+		CREATE FUNCTION codes() RETURNS int8 STABLE LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM codes); END';
+		CREATE DOMAIN code AS text CHECK (codes() > 0); CREATE TABLE coded (c code); GRANT ALL ON coded TO eve`
+	for _, s := range []step{
+		{"eve", "EXECUTE p(1 / codes())"},
+		{"eve", "EXECUTE q(1 / codes())"},
+		{"eve", "EXPLAIN EXECUTE q(1 / codes())"},
+		{"eve", "CREATE TABLE made AS EXECUTE q(1 / codes())"},
+		{"eve", "SELECT 'a'::code"},
+		{"eve", "SELECT '{a}'::code[]"},
+		{"eve", "DECLARE c CURSOR FOR SELECT '(a)'::coded"},
+		{"eve, with 007", "INSERT INTO coded VALUES ($1)"},
+		{"eve, with 007", "SELECT $1::code"},
+	} {
+		for level, first := range map[string]string{"read committed": "TABLE codes", "repeatable read": "LOCK log", "serializable": "LOCK log"} {
+			steps := []step{
+				{"holder", schema}, {"eve", "PREPARE p(int8) AS INSERT INTO log VALUES ($1); PREPARE q(int8) AS SELECT $1"},
+				{"eve", "BEGIN; " + first}, {"other", "INSERT INTO codes VALUES ('a')"}, s,
+			}
+			t.Run(level+"/"+s.text, func(t *testing.T) {
+				Simulate(t, func(t *testing.T) { require.NotRegexp(t, "violates|ERROR", tell(t, 2, level, steps)) })
+			})
+		}
+	}
+}
+
+// TestSlotOutlastsLease interrupts the catalog lease of a node during a statement that consumes the changes of a slot. The statement must not
+// fail, because its client would then discard the changes.
+func TestSlotOutlastsLease(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, other := startHotRow(t)
+		exec(t, other, "SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+		exec(t, other, "INSERT INTO hot (id) VALUES (77)")
+		consumer := connect(t, c, 2)
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			rows, err := consumer.Exec(t.Context(), "SELECT count(*), pg_sleep(40) FROM pg_logical_slot_get_changes('s', NULL, NULL)")
+			assert.NoError(t, err)
+			assert.Equal(t, [][]string{{"3", ""}}, rows)
+		})
+		time.Sleep(5 * time.Second)
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+		exec(t, other, "CREATE TABLE unrelated ()")
+		time.Sleep(10 * time.Second)
 		c.Net.Heal()
 		wg.Wait()
 	})

@@ -32,7 +32,8 @@ type Node interface {
 	// RoleWithoutPassword returns the role as which a browser can log in without a password, or "".
 	RoleWithoutPassword(peer pgwire.Peer) string
 	// Rights looks up a role, and returns a function that reports the current rights of this role, even after a rename. The function
-	// returns None once the role may not log in, or its password has changed or expired. Rights needs no quorum.
+	// returns None once the role may not log in, or its password has changed or expired. Rights needs no quorum. But a node without
+	// a catalog lease may have missed a change of the role, so only root may act there.
 	Rights(ctx context.Context, role string) func() Rights
 	// Status returns the state of the cluster, in the JSON form that the type Status in web/src/api.ts declares. It needs no quorum.
 	Status(ctx context.Context) (any, error)

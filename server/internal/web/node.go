@@ -78,7 +78,7 @@ func (n *Node) Rights(ctx context.Context, name string) func() backend.Rights {
 			return backend.None
 		case present.Password != "" && login.Expired(present, n.Cluster.Clock.Date()):
 			return backend.None
-		case now.Rights().IsSuperuser(role.ID):
+		case now.Rights().IsSuperuser(role.ID) && (role.ID == catalog.RoleRoot || n.SQL.Catalog.Check() == nil):
 			return backend.Act
 		case now.Rights().HasRightsOf(role.ID, catalog.RoleMonitor):
 			return backend.Look

@@ -33,7 +33,7 @@
 // change. The snapshots therefore have at most two adjacent versions of a descriptor at any time (Rae et al., "Online, Asynchronous
 // Schema Change in F1", VLDB 2013).
 //
-// A node whose lease has expired must renew it before it reads at a later snapshot (Covers) or commits a transaction (Await). A
+// A node whose lease has expired must renew it before it begins a statement or commits a transaction (Await). A
 // transaction must not commit either if the node was without a lease at any time since it began (Epoch,
 // catalog.Collection.Check).
 //
@@ -429,10 +429,6 @@ const margin = time.Second
 // other nodes no longer wait for its transactions. No transaction may commit in this state. On a single node, Check is one atomic
 // load.
 func (s *Source) Check() error { return s.check(s.term.Load().until()) }
-
-// Covers reports whether the node's lease lasts beyond ts. If it does not, a snapshot at ts may see the rows of transactions that have followed a
-// schema change of which this node knows nothing.
-func (s *Source) Covers(ts hlc.Timestamp) bool { return ts < s.term.Load().until() }
 
 func (s *Source) check(until hlc.Timestamp) error {
 	if until == hlc.Max || s.cfg.DB.Now() < until {

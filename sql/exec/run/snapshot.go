@@ -34,8 +34,6 @@ type Visible struct {
 	// definitions is the catalog that the system catalogs show. It is nil if the query cannot read them, or only through a function that runs
 	// before the transaction changes the catalog again.
 	definitions *catalog.Collection
-	// readsRelations says that the query, or the caller of its stable function, reads relations.
-	readsRelations bool
 }
 
 // AtSnapshot returns the transaction at the snapshot of the execution.
@@ -100,10 +98,8 @@ func (v Visible) definitionsAt(ctx context.Context, t Snapshots, coll *catalog.C
 }
 
 // QueryCatalog returns the catalog at the snapshot of the innermost query, for a function that reads definitions. coll is the catalog of t.
-//
-// At READ COMMITTED, a query without relations cannot notice newer definitions. It gets coll, which needs no round trip.
 func (e *Env) QueryCatalog(ctx context.Context, t *txn.Txn, coll *catalog.Collection) (*catalog.Collection, error) {
-	if t == nil || t.Isolation() == kv.ReadCommitted && !e.innermost.readsRelations {
+	if t == nil {
 		return cmp.Or(e.innermost.definitions, coll), nil
 	}
 	return e.innermost.definitionsAt(ctx, t, coll)

@@ -33,7 +33,6 @@ type State struct {
 // Enter makes r the innermost execution of its session. The caller must pass the result to Leave.
 func (r *State) Enter() (outer Visible) {
 	*r.Active = append(*r.Active, r.Plan)
-	r.visible.readsRelations = len(r.Plan.Relations) > 0 || r.Stable && r.innermost.readsRelations
 	outer, r.innermost = r.innermost, r.visible
 	return outer
 }

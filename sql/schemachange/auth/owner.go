@@ -105,7 +105,7 @@ func ReassignOwned(x *change.Txn, stmt *ast.ReassignOwned) error {
 }
 
 // lockOwned locks the objects of a role, and returns their IDs. While it waits for a lock, another transaction may drop an object, give it
-// away, or add a sequence to a table. So lockOwned searches again until it finds only locked objects.
+// away, or add a sequence to a table. So lockOwned searches again until it finds only locked objects. Each round locks at least one more.
 func lockOwned(x *change.Txn, role catalog.ID) ([]catalog.ID, error) {
 	locked := map[catalog.ID]bool{}
 	for {
@@ -124,7 +124,7 @@ func lockOwned(x *change.Txn, role catalog.ID) ([]catalog.ID, error) {
 		if len(locked) == before {
 			return ids, nil
 		}
-		if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+		if err := x.Node.Config.Source.RefreshIfBehind(x.Ctx); err != nil {
 			return nil, err
 		}
 	}
