@@ -145,7 +145,7 @@ func (n *Node) openCatalog(ctx context.Context, l *sqllayer.Layer) (err error) {
 	clusterViews := views.All(&views.Sources{Cluster: c.View, Policies: c.policies, Findings: n.diagnosis.Findings, SQL: l})
 	l.Catalog, err = openWithRetry(ctx, lease.Open, lease.Config{
 		DB: catalogDB, Node: c.Identity.Node, Virtual: system.NewSchemas(clusterViews...), Logger: p.log,
-		Alone: c.Alone, Witnesses: c.witnesses, Site: l.Standby.Site(),
+		Alone: c.Alone, ClockMayLag: c.Clock.MayLag, Witnesses: c.witnesses, Site: l.Standby.Site(),
 		Acquired: func(ctx context.Context, src *lease.Source) error {
 			if err := p.role.confirmMembership(ctx, c.member); err != nil {
 				return err

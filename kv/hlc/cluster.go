@@ -159,6 +159,17 @@ func (c *Clock) TakeClients() bool { return c.clients.Swap(false) }
 // Synchronized reports whether the node knows the cluster's time.
 func (c *Clock) Synchronized() bool { return c.Latest(0) != Max }
 
+// MayLag reports whether the clock may have stood still, for example because the machine was suspended. Now can then be behind the cluster's
+// time by any amount, so it cannot show that a lease is still valid. This ends when the node has learned the time again.
+func (c *Clock) MayLag() bool {
+	i := c.interval.Load()
+	if i != nil && i.suspended(c.machine.Now()) {
+		c.doubt()
+		return true
+	}
+	return i != nil && !i.steady
+}
+
 // Width returns the clock uncertainty: how far another node's clock may be ahead of this one. It returns MaxWidth if this node is not
 // synchronized.
 func (c *Clock) Width() time.Duration {

@@ -496,6 +496,22 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 	})
 }
 
+// TestSuspendedNodeUsesNoPrivileges suspends a machine during a REVOKE. Its monotonic clock stands still, so its catalog lease still looks valid.
+func TestSuspendedNodeUsesNoPrivileges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, other := startHotRow(t)
+		exec(t, other, storySchema)
+		eve := connect(t, c, 2)
+		exec(t, eve, "BEGIN; SET ROLE eve")
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+		resume := c.StopClocks(2, true)
+		exec(t, other, revoke)
+		resume()
+		time.AfterFunc(100*time.Millisecond, c.Net.Heal)
+		require.Equal(t, [][]string{{"f"}}, exec(t, eve, "SELECT has_table_privilege('secret', 'SELECT')"))
+	})
+}
+
 // TestEarlyFunctionsSeeCommits runs a stable function at each place where a statement can call one before its own query begins. The function
 // must see the commits since the previous statement, unless that statement has fixed the snapshot of the transaction.
 func TestEarlyFunctionsSeeCommits(t *testing.T) {

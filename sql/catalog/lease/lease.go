@@ -112,8 +112,10 @@ type Config struct {
 	// Node is the ID of this node.
 	Node keys.NodeID
 	// Alone reports whether this node is the only one of the cluster.
-	Alone   func() bool
-	Virtual catalog.VirtualSchemas
+	Alone func() bool
+	// ClockMayLag is hlc.Clock.MayLag for the clock of DB. It is not called while the node is alone.
+	ClockMayLag func() bool
+	Virtual     catalog.VirtualSchemas
 	// PollInterval is the interval at which the node checks for changes by other nodes. The default is 1 s.
 	PollInterval time.Duration
 	// Duration is the duration of a lease. Nodes can work without the system range for this time. A schema change may have to
@@ -425,13 +427,13 @@ func (s *Source) Announce(ctx context.Context) error {
 // Other nodes wait this much longer, because their clocks may be ahead.
 const margin = time.Second
 
-// Check returns an error if the node's lease has expired. Its snapshot may then be older than the two permitted versions, and
+// Check returns an error if the node's lease has expired, or may have. Its snapshot may then be older than the two permitted versions, and
 // other nodes no longer wait for its transactions. No transaction may commit in this state. On a single node, Check is one atomic
 // load.
 func (s *Source) Check() error { return s.check(s.term.Load().until()) }
 
 func (s *Source) check(until hlc.Timestamp) error {
-	if until == hlc.Max || s.cfg.DB.Now() < until {
+	if until == hlc.Max || s.cfg.DB.Now() < until && !s.cfg.ClockMayLag() {
 		return nil
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "the catalog lease of the node has expired").
@@ -457,8 +459,14 @@ func (s *Source) Await(ctx context.Context) (deadline hlc.Timestamp, err error) 
 			defer timer.Stop()
 			timeout = timer.C
 		}
-		s.renewSoon()
+		var recheck <-chan time.Time
+		if s.cfg.DB.Now() < until { // the lease may have outlasted the doubt about the clock, and nothing signals the end of that doubt
+			recheck = time.After(clockPoll)
+		} else {
+			s.renewSoon()
+		}
 		select {
+		case <-recheck:
 		case <-renewed:
 		case <-timeout:
 			return 0, err
@@ -470,6 +478,9 @@ func (s *Source) Await(ctx context.Context) (deadline hlc.Timestamp, err error) 
 
 // awaitMax is the maximum time that Await waits. Requests wait equally long for an unavailable range.
 const awaitMax = 10 * time.Second
+
+// clockPoll is how often Await checks a clock that may lag.
+const clockPoll = 5 * time.Millisecond
 
 // Epoch returns the number of leases that the node has acquired. If it changes during a transaction, the transaction's tables may
 // have changed in between.

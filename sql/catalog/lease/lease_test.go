@@ -82,7 +82,7 @@ func openSupported(t *testing.T, s *catalogtest.Store, id keys.NodeID, alone boo
 	n := &node{alone: alone}
 	var err error
 	n.Source, err = Open(t.Context(), Config{
-		DB: s, Node: id, Alone: func() bool { return n.alone }, Virtual: noVirtual{}, PollInterval: time.Hour,
+		DB: s, Node: id, Alone: func() bool { return n.alone }, ClockMayLag: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour,
 		Acquired: func(context.Context, *Source) error { n.acquired++; return nil }, Witnesses: w,
 	})
 	require.NoError(t, err)
@@ -337,7 +337,7 @@ func TestDeafNode(t *testing.T) {
 	db := &deafDB{DB: s}
 	a := openSupported(t, s, 1, false, p)
 	b, err := Open(t.Context(), Config{
-		DB: db, Node: 2, Alone: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour, Witnesses: p,
+		DB: db, Node: 2, Alone: func() bool { return false }, ClockMayLag: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour, Witnesses: p,
 	})
 	require.NoError(t, err)
 	defer b.Close()
@@ -366,7 +366,7 @@ func (d *lateDB) Send(ctx context.Context, b *kv.Batch) error {
 }
 
 func TestOpenAfterTimeout(t *testing.T) {
-	s, err := Open(t.Context(), Config{DB: &lateDB{DB: newStore()}, Node: 1, Alone: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour})
+	s, err := Open(t.Context(), Config{DB: &lateDB{DB: newStore()}, Node: 1, Alone: func() bool { return false }, ClockMayLag: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour})
 	require.NoError(t, err)
 	defer s.Close()
 	require.NoError(t, s.Check())
