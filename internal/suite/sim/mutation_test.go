@@ -49,6 +49,8 @@ var mutants = map[invariant.Mutation]Config{
 
 	invariant.SkipCommitWait: {Level: history.RepeatableRead, Faults: []Fault{Split}, Relay: true},
 
+	invariant.SkipCatalogLease: {Level: history.ReadCommitted, Faults: []Fault{Isolate}, Privileges: true},
+
 	invariant.SkipRecall:          leasing(history.Serializable, Split),
 	invariant.ForgetFollowerReads: leasing(history.Serializable, SlowLink),
 	invariant.IgnoreSilentHolders: leasing(history.ReadCommitted, Isolate, OneWay),

@@ -42,6 +42,8 @@ type Config struct {
 	Pairs bool
 	// Relay runs only the workloads relay, registers and stale, which depend most on clocks.
 	Relay bool
+	// Privileges runs only the workload privileges.
+	Privileges bool
 	// NoFastPaths turns spanlite.fast_paths off. All commits in several ranges then have intents.
 	NoFastPaths bool
 	// Spills makes most sessions spill their writes after a few keys, as large transactions do.
@@ -134,6 +136,9 @@ func Run(t *testing.T, cfg Config) *Result {
 	}
 	if cfg.Relay {
 		r.workloads = []workload{newRelay(), new(registers), new(stale)}
+	}
+	if cfg.Privileges {
+		r.workloads = []workload{new(privileges)}
 	}
 	r.starts = make([]atomic.Int32, cfg.Nodes)
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)

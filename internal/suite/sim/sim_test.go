@@ -166,6 +166,16 @@ func TestClocks(t *testing.T) {
 	})
 }
 
+// TestPrivileges revokes privileges while nodes lose their catalog leases.
+func TestPrivileges(t *testing.T) {
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
+		cfg := randomConfig(seed)
+		cfg.Privileges, cfg.Clients, cfg.Previous = true, 16, false
+		cfg.Faults = []Fault{Isolate, Isolate, Pause, Pause, Migrate, OneWay, Bridge, SlowLink, StallDisk, Crash, StopNode, MoveLease}
+		check(t, cfg)
+	})
+}
+
 // TestLong simulates one hour of a cluster in each round: two bursts, each followed by a quiet period.
 func TestLong(t *testing.T) {
 	soak.Rounds(t, 0, func(t *testing.T, seed uint64) {

@@ -34,6 +34,7 @@ var checkers = []checker{
 	{"sim-spills", seededDir, "TestSpills", 4},
 	{"sim-torn", seededDir, "TestTornCommits", 1},
 	{"sim-clocks", seededDir, "TestClocks", 3},
+	{"sim-privileges", seededDir, "TestPrivileges", 2},
 	{"sim-sick", seededDir, "TestSickNode", 3},
 	{"sim-identity", seededDir, "TestIdentity", 3},
 	{"interleavings", suite + "sim/interleave", "TestPrograms", 10},
