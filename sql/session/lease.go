@@ -21,7 +21,7 @@ import (
 func (s *State) AwaitLease(inspects bool) error {
 	if source := s.Node.Catalog; source.Check() != nil && !invariant.Mutated(invariant.SkipCatalogLease) {
 		if inspects && s.ClientRoleID == catalog.RoleRoot {
-			s.Txn.unleased = cmp.Or(s.Txn.unleased, source.Snapshot())
+			s.Txn.view.unleased = cmp.Or(s.Txn.view.unleased, source.Snapshot())
 			return nil
 		}
 		if _, err := source.Await(s.Ctx); err != nil {
@@ -54,7 +54,7 @@ func (s *State) AwaitLeaseForCommit() (deadline hlc.Timestamp, err error) {
 // slot, and the client would discard the rows.
 func (s *State) outlastsLease() bool {
 	t := &s.Txn
-	if t.unleased != nil && s.Node.Catalog.Snapshot().Changed(t.unleased) {
+	if t.view.unleased != nil && s.Node.Catalog.Snapshot().Changed(t.view.unleased) {
 		return false
 	}
 	return !t.KV.HasWrites() && !t.Catalog.HasChanges() && len(t.Catalog.Locks.AppendUses(nil)) == 0 && len(t.Catalog.Locks.TableLocks()) == 0

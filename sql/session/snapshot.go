@@ -29,7 +29,7 @@ const StaleAgeMax = time.Minute
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	s.Txn.Reading = s.Txn.Reading || p.ReadsTables()
-	if s.Txn.onStandby {
+	if s.Txn.view.onStandby {
 		first := s.IsFirst() && !s.Txn.KV.Used() // p may be newer than the transaction
 		if (first || s.Txn.Isolation == kv.ReadCommitted) && len(s.Active) == 0 {
 			s.MaybeReadStandby()
@@ -63,9 +63,9 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 // A statement can run functions before TakeSnapshot, for example in the arguments of EXECUTE, or in the CHECK of a parameter's domain.
 // A stable function takes no snapshot of its own, so it would miss all commits since the previous statement.
 func (s *State) FreshenSnapshot() {
-	if t := &s.Txn; t.KV != nil && t.freshFor != t.Begun && len(s.Active) == 0 {
-		t.freshFor = t.Begun
-		if t.KV.Freshen(); t.onStandby && t.Isolation == kv.ReadCommitted {
+	if t := &s.Txn; t.KV != nil && t.view.freshFor != t.Begun && len(s.Active) == 0 {
+		t.view.freshFor = t.Begun
+		if t.KV.Freshen(); t.view.onStandby && t.Isolation == kv.ReadCommitted {
 			s.MaybeReadStandby()
 		}
 	}

@@ -12,7 +12,7 @@ import (
 // standby reads at one timestamp, or at READ COMMITTED at one for each statement. In contrast to AS OF SYSTEM TIME, it uses the node's catalog and its cached plans.
 
 // InRecovery reports whether the cluster refuses all writes, or did so when the transaction began.
-func (s *State) InRecovery() bool { return s.Txn.onStandby || s.Node.Catalog.ReadOnly() }
+func (s *State) InRecovery() bool { return s.Txn.view.onStandby || s.Node.Catalog.ReadOnly() }
 
 func (s *State) defaultReadOnly() bool {
 	return s.Vars.DefaultReadOnly || s.Node.Catalog.ReadOnly()
@@ -22,12 +22,12 @@ func (s *State) defaultReadOnly() bool {
 // received rows.
 func (s *State) MaybeReadStandby() {
 	site := s.Node.Catalog.Site()
-	if s.Txn.AsOf != 0 || site.At == 0 && !s.Txn.onStandby {
+	if s.Txn.AsOf != 0 || site.At == 0 && !s.Txn.view.onStandby {
 		return
 	}
 	at := cmp.Or(site.At, s.Node.DB.Now()) // the cluster may have been promoted
 	s.Txn.KV.SetAsOf(at)
-	s.Txn.onStandby, s.Txn.ReadOnly = true, true
+	s.Txn.view.onStandby, s.Txn.ReadOnly = true, true
 	s.OldestRead.CompareAndSwap(0, uint64(at))
 }
 

@@ -81,15 +81,20 @@ type Txn struct {
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
 	Reading bool
 	Attempt Attempt
-	// freshFor is the value of Begun for which FreshenSnapshot has nothing to do.
-	freshFor uint64
+	Numbers TxnNumbers
+	view    viewState
+}
+
+// viewState records how current the snapshot and the catalog of Txn.KV are. Each new KV transaction resets it.
+type viewState struct {
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
 	onStandby bool
+	// freshFor is the value of Txn.Begun for which FreshenSnapshot has nothing to do.
+	freshFor uint64
 	// unleased is the catalog with which the transaction has first run a statement without a catalog lease, or nil (lease.go).
 	unleased *catalog.Snapshot
-	Numbers  TxnNumbers
 }
 
 // ImplicitBlock describes a transaction in the state BlockImplicit.
@@ -178,8 +183,8 @@ func (s *State) StartModes() {
 func (s *State) EnsureTxn() *txn.Txn {
 	t := s.EnsureTxnWithoutSnapshot()
 	s.FreshenSnapshot()
-	if !s.Txn.mayRead {
-		s.Txn.mayRead = true
+	if !s.Txn.view.mayRead {
+		s.Txn.view.mayRead = true
 		s.maybeTakeSafeSnapshot()
 	}
 	return t
@@ -201,7 +206,7 @@ func (s *State) openTxn() {
 	if s.Txn.Block == BlockNone {
 		s.StartModes()
 	}
-	s.Txn.mayRead, s.Txn.onStandby, s.Txn.freshFor = false, false, s.Txn.Begun
+	s.Txn.view = viewState{freshFor: s.Txn.Begun}
 	s.Txn.KV = s.Node.DB.Begin(txn.Options{
 		Isolation:         s.Txn.Isolation,
 		Name:              s.Vars.ApplicationName,
@@ -231,7 +236,6 @@ func (s *State) openTxn() {
 
 // attachCatalog gives a new KV transaction its catalog and its journal.
 func (s *State) attachCatalog() {
-	s.Txn.unleased = nil
 	s.Txn.Catalog = catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), CatalogTxn{s.Txn.KV})
 	s.Txn.Catalog.Locks.Waits, s.Txn.Catalog.Locks.Time = s.Node.Waits, s.Node.Clock.Time()
 	s.TxnCatalog.Store(s.Txn.Catalog)
@@ -341,7 +345,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 // ResetTxn forgets a transaction that has ended. It keeps the modes, which AND CHAIN needs.
 func (s *State) ResetTxn() {
 	t := &s.Txn
-	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.onStandby = nil, nil, 0, false, false
+	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.view.onStandby = nil, nil, 0, false, false
 	t.Block, t.Implicit.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
