@@ -92,7 +92,12 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 	if c.txn == nil || c.historical != nil || c.Path.isTemp(k.parent) {
 		return nameTarget{}, false, nil
 	}
-	_, ok, err := c.txn.Get(ctx, k.key(), kv.LockNone)
+	// A read would fix the snapshot of the transaction. After LOCK TABLE, for example, it would then miss the rows of the previous holder.
+	reader := c.txn
+	if c.db != nil && reader.Control().AwaitsSnapshot() {
+		reader = PastTxn{Sender: c.db, At: c.db.Now()}
+	}
+	_, ok, err := reader.Get(ctx, k.key(), kv.LockNone)
 	if err != nil || !ok {
 		return nameTarget{}, false, err
 	}

@@ -541,6 +541,22 @@ func TestEarlyFunctionsSeeCommits(t *testing.T) {
 	}
 }
 
+// TestMissingNameBeginsNoSnapshot looks up names that do not exist before the first query of a block. That query must see all commits so far.
+func TestMissingNameBeginsNoSnapshot(t *testing.T) {
+	for _, early := range []string{"LOCK secret", "LOCK public.secret", "SAVEPOINT s", "SAVEPOINT s; SET LOCAL ROLE pg_read_all_data"} {
+		for _, level := range []string{"repeatable read", "serializable"} {
+			steps := []step{
+				{"holder", "CREATE SCHEMA tenant; GRANT USAGE ON SCHEMA tenant TO eve"}, {"holder", "BEGIN; LOCK secret; INSERT INTO secret VALUES (2)"},
+				{"eve", "RESET ROLE; SET search_path = missing, tenant, public"}, {"eve", "BEGIN; " + early},
+				{"holder", "COMMIT"}, {"eve", "SELECT max(id) FROM secret"},
+			}
+			t.Run(level+"/"+early, func(t *testing.T) {
+				Simulate(t, func(t *testing.T) { require.Equal(t, "[[2]] <nil>", tell(t, 2, level, steps)) })
+			})
+		}
+	}
+}
+
 // TestSlotOutlastsLease interrupts the catalog lease of a node during a statement that consumes the changes of a slot. The statement must not
 // fail, because its client would then discard the changes.
 func TestSlotOutlastsLease(t *testing.T) {
