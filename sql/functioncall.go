@@ -56,7 +56,7 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 
 // functionCallStatement returns the query that calls a function.
 func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, error) {
-	if err := checkTxnState(s.state, nil); err != nil {
+	if err := admit(s.state, nil); err != nil {
 		return nil, err
 	}
 	schema, name, args, plain, ok := catalog.PgCatalogName, "", []types.OID(nil), false, false

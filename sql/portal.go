@@ -205,9 +205,9 @@ func (s *Session) checkBind(ps *preparedStatement, formats []int16, params [][]b
 		return sqlstate.New(sqlstate.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(params), ps.name, want)
 	}
 	if ps.stmt == nil {
-		return checkTxnState(s.state, nil)
+		return admit(s.state, nil)
 	}
-	return checkTxnState(s.state, ps.stmt.AST)
+	return admit(s.state, ps.stmt.AST)
 }
 
 // bindParameters decodes the parameters of a portal and accounts for their memory.
@@ -340,7 +340,7 @@ func (ps *portals) find(name []byte) (*portal, error) {
 func (s *Session) DescribePortal(name []byte) ([]session.Column, []int16, error) {
 	p, err := s.portals.find(name)
 	if err == nil && p.columns != nil {
-		err = checkTxnState(s.state, nil)
+		err = admit(s.state, nil)
 	}
 	if err != nil {
 		return nil, nil, s.failed(err, "")
@@ -453,9 +453,9 @@ func (s *Session) execute(p *portal, rowsMax int64) error {
 		return s.state.Client.Empty()
 	}
 	if p.failed {
-		return cmp.Or(checkTxnState(s.state, nil), errCannotRun(p))
+		return cmp.Or(admit(s.state, nil), errCannotRun(p))
 	}
-	if err := checkTxnState(s.state, st); err != nil {
+	if err := admit(s.state, st); err != nil {
 		return err
 	}
 	var err error

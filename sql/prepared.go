@@ -116,7 +116,7 @@ func (all *preparedStatements) prepareText(name, text string, paramTypes []uint3
 	if len(statements) == 1 {
 		ps.stmt = &statements[0]
 		// In a failed transaction, Parse accepts only statements that end the transaction.
-		if err := checkTxnState(all.state, ps.stmt.AST); err != nil {
+		if err := admit(all.state, ps.stmt.AST); err != nil {
 			return err
 		}
 	}
@@ -268,7 +268,7 @@ func (s *Session) describePrepared(ps *preparedStatement) (d StatementDescriptio
 		d.Columns, err = s.utilityColumns(ps.stmt.AST)
 	}
 	if err == nil && d.Columns != nil {
-		err = checkTxnState(s.state, nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
+		err = admit(s.state, nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
 	}
 	for _, t := range ps.params() {
 		if t != nil {

@@ -53,10 +53,10 @@ func (s *Session) replicationCommand(text string) (done bool, err error) {
 	s.state.BeginUntimed()
 	defer s.state.Ctx.Finish()
 	if err == nil {
-		err = checkTxnState(s.state, nil)
+		err = admit(s.state, nil)
 	}
 	if err == nil {
-		err = s.state.AwaitLease(false)
+		err = s.state.AwaitLease()
 	}
 	if err == nil {
 		err = s.sender.Run(c)

@@ -429,7 +429,7 @@ func (s *Session) ReserveMessage(n int) error { return s.state.Memory.Message.Re
 func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 	defer s.state.Ctx.Finish()
 	s.recorder.NameTrace(st.AST, alone, nil) // planning can fail
-	if err := checkTxnState(s.state, st.AST); err != nil {
+	if err := admit(s.state, st.AST); err != nil {
 		return err
 	}
 	if !alone {

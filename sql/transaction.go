@@ -41,12 +41,16 @@ type block struct {
 	portals       *portals
 }
 
-// checkTxnState returns an error if the transaction has failed and does not accept the statement. st is nil for other work.
-func checkTxnState(s *session.State, st ast.Statement) error {
-	if s.Txn.Block != session.BlockFailed || is(st, endsFailure) {
+// admit precedes the planning or the execution of a client's statement. It returns an error if the transaction has failed and does not accept the
+// statement. Otherwise it waits for the catalog lease, because planning checks privileges. st is nil for other work.
+func admit(s *session.State, st ast.Statement) error {
+	switch {
+	case is(st, endsFailure): // a rollback must always work, and a commit has its own wait
 		return nil
+	case s.Txn.Block == session.BlockFailed:
+		return sqlstate.New(sqlstate.InFailedSQLTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 	}
-	return sqlstate.New(sqlstate.InFailedSQLTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+	return s.AwaitPrivileges()
 }
 
 // begin executes BEGIN.

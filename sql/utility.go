@@ -227,8 +227,12 @@ func (s *Session) utility(p *portal) (session.Tag, error) {
 		command, _, _ := strings.Cut(st.Tag(), " ")
 		return session.Tag{}, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot execute %s within security-restricted operation", command)
 	}
-	if u.traits&endsFailure == 0 { // a rollback must always work, and a commit has its own wait
-		if err := s.state.AwaitLease(u.traits&noSnapshot != 0); err != nil {
+	await := s.state.AwaitLease // a function may run the statement long after admit
+	if u.traits&noSnapshot != 0 {
+		await = s.state.AwaitPrivileges
+	}
+	if u.traits&endsFailure == 0 {
+		if err := await(); err != nil {
 			return session.Tag{}, err
 		}
 	}

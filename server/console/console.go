@@ -101,7 +101,11 @@ func (c *console) needs(rights backend.Rights, h func(*http.Request, *session) (
 		case s.rights() < rights:
 			return nil, errDenied[rights]
 		}
-		return h(r, s)
+		result, err := h(r, s)
+		if rights == backend.Look && s.rights() < rights { // a query waits for the catalog lease, so the node may know more now
+			return nil, errDenied[rights]
+		}
+		return result, err
 	}
 }
 

@@ -141,19 +141,24 @@ func refuse(format string, args ...any) (pgwire.Challenge, error) {
 	return pgwire.Challenge{}, e
 }
 
-// Challenge implements pgwire.Authenticator.
+// Challenge implements pgwire.Authenticator. It waits for the catalog lease, because a node without one may have missed new rules, memberships
+// or passwords. None of these applies to root with its certificate, or protects an insecure cluster from root.
 func (a *Authenticator) Challenge(l pgwire.Login) (pgwire.Challenge, error) {
+	if _, tcp := l.Addr.(*net.TCPAddr); tcp && (l.User != sql.RootUser || l.Certificate != sql.RootUser && !a.Insecure) {
+		if _, err := a.Catalog.Await(context.Background()); err != nil {
+			return pgwire.Challenge{}, err
+		}
+	}
+	return a.KnownChallenge(l)
+}
+
+// KnownChallenge is like Challenge, but needs no quorum. It uses the rules that the node knows, which may be outdated.
+func (a *Authenticator) KnownChallenge(l pgwire.Login) (pgwire.Challenge, error) {
 	if _, ok := l.Addr.(*net.TCPAddr); !ok {
 		return pgwire.Challenge{Method: pgwire.Trust}, nil
 	}
 	if l.User == sql.RootUser && l.Certificate == sql.RootUser {
 		return pgwire.Challenge{Method: pgwire.Certificate}, nil
-	}
-	// A node without a catalog lease may have missed new rules, memberships or passwords.
-	if l.User != sql.RootUser || !a.Insecure {
-		if _, err := a.Catalog.Await(context.Background()); err != nil {
-			return pgwire.Challenge{}, err
-		}
 	}
 	rules, err := a.rules()
 	if err != nil {

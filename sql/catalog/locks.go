@@ -66,6 +66,11 @@ func (l *Locks) MissRowsOf(s *Snapshot) bool {
 	})
 }
 
+// UseSuperseded reports whether the transaction uses a table that has a newer version.
+func (l *Locks) UseSuperseded() bool {
+	return slices.ContainsFunc(l.used, func(u tableUse) bool { return u.t.Superseded() })
+}
+
 // use returns the mode in which the transaction uses a table version.
 func (l *Locks) use(t *Table) (mode UseMode, ok bool) {
 	for i := range l.used {

@@ -46,7 +46,7 @@ func advanceClock(s *Session, ec *expr.EvalContext, args []types.Datum) (types.D
 	err = clock.Advance(ec.Ctx, time.Duration(micros)*time.Microsecond)
 	if err == nil {
 		// The skip has ended the catalog lease. Advance gives up on the new one after a second, which a fail-over can exceed.
-		err = s.State.AwaitLease(false)
+		err = s.State.AwaitLease()
 	}
 	if errors.Is(err, tick.ErrBackwards) || errors.Is(err, tick.ErrTooFar) {
 		err = sqlstate.New(sqlstate.InvalidParameterValue, "%v", err)

@@ -12,26 +12,37 @@ import (
 //
 // Schema changes wait only for nodes with a catalog lease. So a node that was paused or cut off may have missed a REVOKE, and learns of it only
 // when it gets a new lease. A check at the commit is not enough, because a statement can send rows or change a sequence before that.
-// The rule is therefore: each log-in, each statement and each commit first waits for the lease.
+// The rule is therefore: each log-in, each request and each commit first waits for the lease. A statement waits again after it has taken its
+// snapshot, because the pause may have come in between.
 
-// AwaitLease waits until the node has a catalog lease. Call it before a statement checks privileges.
-//
-// inspects says that the statement neither reads tables nor has effects. The role root runs such a statement at once, so that an operator
-// can examine a node that is cut off. This is safe because root has no privileges to lose.
-func (s *State) AwaitLease(inspects bool) error {
-	if source := s.Node.Catalog; source.Check() != nil && !invariant.Mutated(invariant.SkipCatalogLease) {
-		if inspects && s.ClientRoleID == catalog.RoleRoot {
-			s.Txn.view.unleased = cmp.Or(s.Txn.view.unleased, source.Snapshot())
-			return nil
-		}
-		if _, err := source.Await(s.Ctx); err != nil {
+// AwaitLease waits until the node has a catalog lease. It returns a *kv.RetryError if others have changed one of the transaction's tables while the
+// node had none. The transaction has then lost its lock on that table, and a read could return wrong rows.
+func (s *State) AwaitLease() error {
+	if !invariant.Mutated(invariant.SkipCatalogLease) {
+		if _, err := s.Node.Catalog.Await(s.Ctx); err != nil {
 			return err
 		}
 	}
-	if s.Txn.KV != nil {
-		catalog.AdoptLease(s.Txn.Catalog)
+	if s.Txn.KV == nil {
+		return nil
+	}
+	catalog.AdoptLease(s.Txn.Catalog)
+	if err := s.Txn.Catalog.Check(); err != nil && s.Txn.Catalog.Locks.UseSuperseded() {
+		return err
 	}
 	return nil
+}
+
+// AwaitPrivileges is like AwaitLease, for work that neither reads tables nor has effects. It does not wait for root, which has no privileges to
+// lose. So an operator can use SHOW on a node that is cut off, and query its views within a transaction block.
+func (s *State) AwaitPrivileges() error {
+	if source := s.Node.Catalog; s.ClientRoleID == catalog.RoleRoot {
+		if source.Check() != nil {
+			s.Txn.view.unleased = cmp.Or(s.Txn.view.unleased, source.Snapshot())
+		}
+		return nil
+	}
+	return s.AwaitLease()
 }
 
 // AwaitLeaseForCommit waits until the node has a catalog lease. It returns an error if the lease was interrupted during the transaction.

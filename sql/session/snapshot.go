@@ -75,8 +75,11 @@ func (s *State) FreshenSnapshot() {
 // unless such a transaction is just committing ("Changes with rows" in package lease), or the node has lost its lease. Afterwards, the caller
 // must check the plan.
 func (s *State) CoverSnapshot(p *plan.Physical) error {
-	inspects := len(p.Tables) == 0 && !p.MayCallUserCode() && !p.Traits.Any(expr.HasEffects|expr.ReadsLargeObjects)
-	if err := s.AwaitLease(inspects); err != nil {
+	await := s.AwaitLease
+	if len(p.Tables) == 0 && !p.MayCallUserCode() && !p.Traits.Any(expr.HasEffects|expr.ReadsLargeObjects) {
+		await = s.AwaitPrivileges
+	}
+	if err := await(); err != nil {
 		return err
 	}
 	if !s.Node.Catalog.ExpectsChange() || !p.UsesSnapshot() {
@@ -253,6 +256,9 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (hlc.Times
 
 // BackupTimestamp is like PastTimestamp, for a moment in a backup. The cluster may have been a standby then.
 func (s *State) BackupTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
+	if err := s.AwaitPrivileges(); err != nil { // the time may be later than the start of the statement
+		return 0, err
+	}
 	if !s.MayReadPast() {
 		return 0, errReadPast()
 	}

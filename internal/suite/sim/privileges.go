@@ -94,7 +94,9 @@ func (w *privileges) revoke(cl *client) {
 
 // use runs a few statements as the role with the number n.
 func (w *privileges) use(cl *client, n int64) {
-	if _, err := cl.s.Exec(cl.ctx, fmt.Sprintf("BEGIN ISOLATION LEVEL %s; SET LOCAL SESSION AUTHORIZATION r%d", cl.r.cfg.Level, n)); err != nil {
+	mode := "ISOLATION LEVEL " + cl.r.cfg.Level.String()
+	mode = oneOf(cl.rng, mode, mode, "AS OF SYSTEM TIME '-1 microsecond'")
+	if _, err := cl.s.Exec(cl.ctx, fmt.Sprintf("BEGIN %s; SET LOCAL SESSION AUTHORIZATION r%d", mode, n)); err != nil {
 		return
 	}
 	for range 3 {

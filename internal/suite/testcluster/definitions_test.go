@@ -1,7 +1,9 @@
 package testcluster
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -14,6 +16,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/console"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 )
@@ -446,7 +450,7 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c, other := startHotRow(t)
 		exec(t, other, storySchema+"; CREATE SEQUENCE q; GRANT ALL ON q TO readers; ALTER ROLE eve LOGIN; CREATE ROLE leaver LOGIN")
-		exec(t, other, "CREATE ROLE boss SUPERUSER LOGIN")
+		exec(t, other, "CREATE ROLE boss SUPERUSER LOGIN; CREATE USER historian IN ROLE pg_read_past; GRANT SELECT ON secret TO historian")
 		exec(t, other, "ALTER SYSTEM SET max_prepared_transactions = 1")
 		exec(t, other, "BEGIN; INSERT INTO hot (id) VALUES (77); PREPARE TRANSACTION 'p'")
 		logIn := func(user string) (*pgconn.PgConn, error) {
@@ -464,6 +468,11 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 				waiting[eve] = text
 			}
 		}
+		historian, err := logIn("historian")
+		require.NoError(t, err)
+		defer historian.Close(t.Context())
+		require.NoError(t, historian.Exec(t.Context(), "BEGIN AS OF SYSTEM TIME '-1 microsecond'; TABLE secret").Close())
+		waiting[historian] = "TABLE secret"
 		boss, err := logIn("boss")
 		require.NoError(t, err)
 		defer boss.Close(t.Context())
@@ -479,7 +488,7 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 			assert.ErrorContains(t, running.Exec(t.Context(), text).Close(), "permission denied")
 		})
 		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
-		exec(t, other, revoke+"; ALTER ROLE leaver NOLOGIN; ALTER ROLE boss NOSUPERUSER")
+		exec(t, other, revoke+"; ALTER ROLE leaver NOLOGIN; ALTER ROLE boss NOSUPERUSER; REVOKE ALL ON secret FROM historian")
 		exec(t, other, writeSecret)
 		time.Sleep(time.Until(healed) - 100*time.Millisecond)
 		for eve, text := range waiting {
@@ -493,6 +502,55 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 		c.Net.Heal()
 		wg.Wait()
 		require.Equal(t, [][]string{{"1"}}, exec(t, other, "SELECT last_value FROM q"))
+	})
+}
+
+// TestLostTableLockEndsTransaction lets others truncate a table while the node of its reader is cut off. The reader must not find it empty.
+func TestLostTableLockEndsTransaction(t *testing.T) {
+	for _, level := range []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"} {
+		for _, first := range []string{"TABLE hot", "SELECT FROM hot WHERE false", "LOCK hot IN ACCESS SHARE MODE"} {
+			t.Run(level+"/"+first, func(t *testing.T) {
+				Simulate(t, func(t *testing.T) {
+					c, other := startHotRow(t)
+					reader := connect(t, c, 2)
+					exec(t, reader, "BEGIN ISOLATION LEVEL "+level+"; "+first)
+					c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+					exec(t, other, "TRUNCATE hot")
+					c.Net.Heal()
+					_, err := reader.Exec(t.Context(), "TABLE hot")
+					require.Equal(t, "40001", SQLState(err))
+				})
+			})
+		}
+	}
+}
+
+// TestConsoleAwaitsPrivileges revokes the right to view the console while its node is cut off. A query that waits there must return no rows.
+func TestConsoleAwaitsPrivileges(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Config: func(node int, cfg *server.Config) {
+			cfg.HTTPAddr, cfg.Console = cluster.HostName(node)+":7480", console.Routes
+		}})
+		other := connect(t, c, 1)
+		exec(t, other, "CREATE USER mona IN ROLE pg_monitor")
+		replicated(t, c, 1)
+		browser, api := httpClient(c), "http://"+cluster.HostName(2)+":7480/api/"
+		resp, err := browser.Post(api+"login", "application/json", strings.NewReader(`{"role": "mona"}`))
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		var session struct{ Token string }
+		require.NoError(t, json.NewDecoder(resp.Body).Decode(&session))
+
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+		exec(t, other, "REVOKE pg_monitor FROM mona")
+		time.AfterFunc(100*time.Millisecond, c.Net.Heal)
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, api+"queries/settings", nil)
+		require.NoError(t, err)
+		req.Header.Set("Authorization", "Bearer "+session.Token)
+		resp, err = browser.Do(req)
+		require.NoError(t, err)
+		defer resp.Body.Close()
+		require.Equal(t, http.StatusForbidden, resp.StatusCode)
 	})
 }
 

@@ -306,13 +306,17 @@ func TestSwitchEndsReadersOfBranch(t *testing.T) {
 	})
 }
 
-// primaryPath returns the status of /primary on a node, or 0.
-func (s *standbySite) primaryPath(node int) int {
-	host := s.Net.Host("balancer")
-	client := http.Client{Transport: &http.Transport{
+// httpClient returns a client in the simulated network of a cluster.
+func httpClient(c *cluster.Cluster) *http.Client {
+	host := c.Net.Host("balancer")
+	return &http.Client{Transport: &http.Transport{
 		DisableKeepAlives: true, DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) { return host.Dial(ctx, addr) },
 	}}
-	resp, err := client.Get("http://" + cluster.HostName(node) + ":7480/primary")
+}
+
+// primaryPath returns the status of /primary on a node, or 0.
+func (s *standbySite) primaryPath(node int) int {
+	resp, err := httpClient(s.Cluster).Get("http://" + cluster.HostName(node) + ":7480/primary")
 	if err != nil {
 		return 0
 	}

@@ -56,7 +56,7 @@ func (n *Node) Logins() *login.Authenticator { return n.SQL.Auth }
 // RoleWithoutPassword implements backend.Node.
 func (n *Node) RoleWithoutPassword(peer pgwire.Peer) string {
 	role := cmp.Or(peer.Certificate, sql.RootUser)
-	ch, err := n.Logins().Challenge(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
+	ch, err := n.Logins().KnownChallenge(pgwire.Login{User: role, Database: sql.DefaultDatabase, Peer: peer})
 	if err != nil || ch.Method != pgwire.Trust && ch.Method != pgwire.Certificate {
 		return ""
 	}
