@@ -45,7 +45,8 @@ var ways = map[string]map[reflect.Type]string{
 		state: "Temp Filling Active EndedInside",
 		args:  "Subscriber Maintenance",
 		frame: "Limits Stable Applying Firing Event Installing",
-		txn:   "AsOf AnyReplica Defined LastDefinition onStandby",
+		txn:   "AsOf AnyReplica Defined LastDefinition",
+		view:  "onStandby",
 		eval:  "Seed",
 		parts: "portals past",
 	},
@@ -58,13 +59,15 @@ var ways = map[string]map[reflect.Type]string{
 	"Only the gateway uses it, before or after the statement.": {
 		state: "Closed MayPrecede OldestRead lastWrite timeoutAt siblings wakeFunc ended",
 		args:  "Settings Replication BuiltinSettings BeforeCommit",
-		txn:   "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading Attempt mayRead generation",
+		txn:   "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading Attempt",
+		view:  "mayRead",
 		parts: "remote block retrier",
 	},
 	"The remote executor has its own, which holds nothing that a later statement can see.": {
 		state:     "Node Ctx Memory idleCatalog databaseSeen reserveWrites",
 		args:      "RemoteExecutor",
 		txn:       "HeldBytes Begun Calls",
+		view:      "freshFor unleased",
 		eval:      "Ctx Turn Clock Session Sequences System Routines TextSearch",
 		statement: "Outer Subqueries scratch",
 		parts:     "srv recorder variables access planner routines host routineHost",
@@ -72,6 +75,7 @@ var ways = map[string]map[reflect.Type]string{
 	"This table lists its fields.": {
 		state:    "Args Eval Identity Txn",
 		identity: "Frame",
+		txn:      "view",
 		eval:     "statementState",
 		parts:    "state",
 	},
@@ -85,8 +89,14 @@ var (
 	frame     = reflect.TypeFor[session.Frame]()
 	txn       = reflect.TypeFor[session.Txn]()
 	eval      = reflect.TypeFor[expr.EvalContext]()
-	statement = func() reflect.Type { f, _ := eval.FieldByName("statementState"); return f.Type }()
+	statement = fieldType(eval, "statementState")
+	view      = fieldType(txn, "view")
 )
+
+func fieldType(of reflect.Type, name string) reflect.Type {
+	f, _ := of.FieldByName(name)
+	return f.Type
+}
 
 func TestEachFieldSaysHowItTravels(t *testing.T) {
 	listed := map[reflect.Type][]string{}
