@@ -60,6 +60,10 @@ func (c domains) check(t, outer *types.T, d types.Datum) error {
 	if err != nil {
 		return inConstraint(err)
 	}
+	// A literal such as '{1}'::d[] is checked during planning. If the result can change, other statements must not get the plan.
+	if c.state.Vars.Conversion.Literals != nil && expr.TraitsOf(conditions...).Any(expr.Mutable) {
+		c.state.Txn.Calls++
+	}
 	for i, cond := range conditions {
 		ok, err := cond.Eval(c.state.Eval, types.Row{d})
 		if err != nil {

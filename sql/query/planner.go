@@ -54,7 +54,7 @@ type Planner struct {
 func (pl *Planner) DiscardPlans() { pl.discards++ }
 
 func (pl *Planner) now() moment {
-	return moment{pl.state.Txn.KV.ID(), pl.state.Txn.Begun, pl.state.Vars.Changes(), pl.discards}
+	return moment{pl.state.TransactionID(), pl.state.Txn.Begun, pl.state.Vars.Changes(), pl.discards}
 }
 
 // Conform returns the text of a client's message in the form that has the same meaning with standard_conforming_strings = on.

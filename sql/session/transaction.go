@@ -72,7 +72,8 @@ type Txn struct {
 	// Statements is the number of finished statements. After the first one, the client has received results, so the server cannot
 	// restart the transaction without telling the client.
 	Statements int
-	// Begun counts the statements of the client that have begun. Calls counts the calls of user-defined functions.
+	// Begun counts the statements of the client that have begun. Calls counts the calls of user-defined functions. It also counts those
+	// checks of domains during planning whose results can change.
 	Begun, Calls uint64
 	// StartedBound means that a bound query has taken its snapshot before its Execute. A restart would invalidate this snapshot.
 	StartedBound bool

@@ -293,6 +293,11 @@ func TestPlanFitsSnapshot(t *testing.T) {
 		"a comment in the arguments of EXECUTE": {[]string{committed}, []step{
 			{"eve", "BEGIN; PREPARE p(text) AS SELECT $1; TABLE hot"}, {"other", "COMMENT ON TABLE hot IS 'new'"},
 			{"eve", "EXECUTE p(obj_description('hot'::regclass))"}}, `\[new\]`},
+		"a domain of a constant after a wait in DO": {[]string{committed}, []step{
+			{"holder", `CREATE FUNCTION filled() RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN EXISTS (TABLE b); END';
+				CREATE DOMAIN code AS text CHECK (filled())`},
+			{"eve", "DO $$BEGIN PERFORM FROM b; PERFORM pg_sleep(2); PERFORM 'a'::code; END$$"},
+			{"other", "INSERT INTO b VALUES (1)"}}, `^\[\] <nil>$`},
 		"a comment in an expression of a volatile function": {[]string{committed}, []step{
 			{"eve", `CREATE TEMPORARY TABLE own (); CREATE FUNCTION pg_temp.later() RETURNS text LANGUAGE plpgsql AS
 				'BEGIN PERFORM pg_sleep(2); RETURN obj_description(''hot''::regclass); END'; SELECT pg_temp.later()`},
