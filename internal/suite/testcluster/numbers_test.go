@@ -98,3 +98,13 @@ func TestCurrentSnapshotLosesNode(t *testing.T) {
 		require.Equal(t, [][]string{{"0"}}, exec(t, reader, "ROLLBACK; SELECT count(*) FROM pg_snapshot_xip(pg_current_snapshot())"))
 	})
 }
+
+// TestSetvalReachesNewSessions sets a sequence whose numbers another node has cached. As in PostgreSQL, a new session must notice.
+func TestSetvalReachesNewSessions(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		exec(t, connect(t, c, 2), "CREATE SEQUENCE q CACHE 100; SELECT nextval('q')")
+		exec(t, connect(t, c, 1), "SELECT setval('q', 5000)")
+		require.Equal(t, [][]string{{"5001", "5002"}}, exec(t, connect(t, c, 2), "SELECT nextval('q'), nextval('q')"))
+	})
+}

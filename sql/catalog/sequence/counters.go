@@ -331,8 +331,13 @@ func (c *Counters) Set(ctx context.Context, coll *catalog.Collection, seq *catal
 		return err
 	}
 	coll.CommitNotBefore(b.Ops[0].TS)
-	c.sequences.drop(cacheKey{seq.ID, seq.Incarnation})
+	c.DropCache(seq)
 	return nil
+}
+
+// DropCache discards the numbers of a sequence that this node has cached.
+func (c *Counters) DropCache(seq *catalog.Sequence) {
+	c.sequences.drop(cacheKey{seq.ID, seq.Incarnation})
 }
 
 // Setval sets the result of the next Nextval: value if isCalled is false, and otherwise the number after it.
