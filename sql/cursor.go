@@ -475,6 +475,9 @@ func (ps *portals) holdCursors() (err error) {
 	defer guard.Values(&err)
 	for _, p := range ps.named {
 		if p.cursor != nil && p.cursor.held && !p.cursor.kept && !p.cursor.active {
+			if err := ps.state.AwaitLease(); err != nil { // the query may call functions
+				return err
+			}
 			if err := p.cursor.readRest(); err != nil {
 				return err
 			}

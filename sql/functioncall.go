@@ -39,6 +39,9 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 	defer s.recorder.EndMessage()
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
+	if err := admit(s.state, nil); err != nil {
+		return s.failed(err, "")
+	}
 	if err := s.prepared.compile(ps); err != nil {
 		return s.failed(err, "")
 	}
@@ -56,7 +59,7 @@ func (s *Session) CallFunction(f *FunctionCall) error {
 
 // functionCallStatement returns the query that calls a function.
 func (s *Session) functionCallStatement(f *FunctionCall) (*preparedStatement, error) {
-	if err := admit(s.state, nil); err != nil {
+	if err := checkTxnState(s.state, nil); err != nil {
 		return nil, err
 	}
 	schema, name, args, plain, ok := catalog.PgCatalogName, "", []types.OID(nil), false, false

@@ -340,7 +340,7 @@ func (ps *portals) find(name []byte) (*portal, error) {
 func (s *Session) DescribePortal(name []byte) ([]session.Column, []int16, error) {
 	p, err := s.portals.find(name)
 	if err == nil && p.columns != nil {
-		err = admit(s.state, nil)
+		err = checkTxnState(s.state, nil)
 	}
 	if err != nil {
 		return nil, nil, s.failed(err, "")
@@ -453,7 +453,7 @@ func (s *Session) execute(p *portal, rowsMax int64) error {
 		return s.state.Client.Empty()
 	}
 	if p.failed {
-		return cmp.Or(admit(s.state, nil), errCannotRun(p))
+		return cmp.Or(checkTxnState(s.state, nil), errCannotRun(p))
 	}
 	if err := admit(s.state, st); err != nil {
 		return err

@@ -268,7 +268,7 @@ func (s *Session) describePrepared(ps *preparedStatement) (d StatementDescriptio
 		d.Columns, err = s.utilityColumns(ps.stmt.AST)
 	}
 	if err == nil && d.Columns != nil {
-		err = admit(s.state, nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
+		err = checkTxnState(s.state, nil) // as in PostgreSQL, a failed transaction can describe only statements without a result
 	}
 	for _, t := range ps.params() {
 		if t != nil {

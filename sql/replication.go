@@ -53,7 +53,7 @@ func (s *Session) replicationCommand(text string) (done bool, err error) {
 	s.state.BeginUntimed()
 	defer s.state.Ctx.Finish()
 	if err == nil {
-		err = admit(s.state, nil)
+		err = checkTxnState(s.state, nil)
 	}
 	if err == nil {
 		err = s.state.AwaitLease()

@@ -371,7 +371,7 @@ func (s *Session) query(text string) error {
 // the original text. It does the same if the statement has an error, because the error's position must refer to the client's
 // text.
 func (s *Session) queryShared(text string) (bool, error) {
-	if s.state.Txn.Block == session.BlockFailed {
+	if s.state.Txn.Block == session.BlockFailed || s.state.Node.Catalog.Check() != nil { // admit handles both
 		return false, nil
 	}
 	c := s.planner.Shared(text)

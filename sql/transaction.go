@@ -41,16 +41,21 @@ type block struct {
 	portals       *portals
 }
 
-// admit precedes the planning or the execution of a client's statement. It returns an error if the transaction has failed and does not accept the
-// statement. Otherwise it waits for the catalog lease, because planning checks privileges. st is nil for other work.
-func admit(s *session.State, st ast.Statement) error {
-	switch {
-	case is(st, endsFailure): // a rollback must always work, and a commit has its own wait
+// checkTxnState returns an error if the transaction has failed and does not accept the statement. st is nil for other work.
+func checkTxnState(s *session.State, st ast.Statement) error {
+	if s.Txn.Block != session.BlockFailed || is(st, endsFailure) {
 		return nil
-	case s.Txn.Block == session.BlockFailed:
-		return sqlstate.New(sqlstate.InFailedSQLTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 	}
-	return s.AwaitPrivileges()
+	return sqlstate.New(sqlstate.InFailedSQLTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+}
+
+// admit precedes the planning or the execution of a client's statement. It calls checkTxnState, and waits for the catalog lease, because planning
+// checks privileges. Call it after beginStatement, so that the wait can be cancelled.
+func admit(s *session.State, st ast.Statement) error {
+	if err := checkTxnState(s, st); err != nil || is(st, endsFailure) { // a rollback must always work, and a commit has its own wait
+		return err
+	}
+	return s.AwaitLeaseUnlessRoot()
 }
 
 // begin executes BEGIN.

@@ -54,6 +54,8 @@ const (
 	changesSession
 	// inRoutines: functions and procedures may run it.
 	inRoutines
+	// sessionOnly: it uses only the state of the session, so root may run it without a catalog lease.
+	sessionOnly
 
 	transactional = needsNoCommit | noSnapshot
 )
@@ -69,15 +71,15 @@ func init() {
 	type tag = session.Tag
 	utilities = map[reflect.Type]*utilityStatement{}
 
-	define(controlsTxn|transactional, func(s *Session, _ *portal, st *ast.Begin) error { return s.block.begin(st) })
+	define(controlsTxn|transactional|sessionOnly, func(s *Session, _ *portal, st *ast.Begin) error { return s.block.begin(st) })
 	defineTagged(controlsTxn|endsTxn|endsFailure|transactional, func(s *Session, _ *portal, st *ast.Commit) (tag, error) {
 		return s.block.commitStatement(st.Chain)
 	}).kind = observe.KindCommit
 	defineTagged(controlsTxn|endsTxn|endsFailure|transactional, func(s *Session, _ *portal, st *ast.Rollback) (tag, error) {
 		return s.block.rollbackStatement(st.Chain)
 	})
-	define(transactional, func(s *Session, _ *portal, st *ast.Savepoint) error { return s.block.savepoint(st.Name) })
-	define(transactional, func(s *Session, _ *portal, st *ast.ReleaseSavepoint) error { return s.block.releaseSavepoint(st.Name) })
+	define(transactional|sessionOnly, func(s *Session, _ *portal, st *ast.Savepoint) error { return s.block.savepoint(st.Name) })
+	define(transactional|sessionOnly, func(s *Session, _ *portal, st *ast.ReleaseSavepoint) error { return s.block.releaseSavepoint(st.Name) })
 	define(endsFailure|transactional, func(s *Session, _ *portal, st *ast.RollbackTo) error { return s.block.rollbackTo(st.Name) })
 	defineTagged(endsFailure|transactional|outlivesRollback, func(s *Session, _ *portal, st *ast.PrepareTransaction) (tag, error) {
 		return s.block.prepareTransaction(st)
@@ -88,13 +90,13 @@ func init() {
 	define(controlsTxn|transactional|outlivesRollback, func(s *Session, _ *portal, st *ast.RollbackPrepared) error {
 		return s.block.finishPrepared(st.ID, false)
 	})
-	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.SetTransaction) error { return s.block.setTransaction(st) })
+	define(noSnapshot|inRoutines|sessionOnly, func(s *Session, _ *portal, st *ast.SetTransaction) error { return s.block.setTransaction(st) })
 	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.SetConstraints) error { return s.utilities.SetConstraints(st) })
 	define(noSnapshot|repeatable|inRoutines, func(s *Session, _ *portal, st *ast.Lock) error { return s.utilities.LockTables(st) })
 
-	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Set) error { return s.variables.Set(st) })
-	define(noSnapshot|inRoutines, func(s *Session, _ *portal, st *ast.Reset) error { return s.variables.Reset(st) })
-	define(noSnapshot, func(s *Session, p *portal, st *ast.Show) error {
+	define(noSnapshot|inRoutines|sessionOnly, func(s *Session, _ *portal, st *ast.Set) error { return s.variables.Set(st) })
+	define(noSnapshot|inRoutines|sessionOnly, func(s *Session, _ *portal, st *ast.Reset) error { return s.variables.Reset(st) })
+	define(noSnapshot|sessionOnly, func(s *Session, p *portal, st *ast.Show) error {
 		columns, rows, err := s.variables.Show(st)
 		if err != nil {
 			return err
@@ -228,8 +230,8 @@ func (s *Session) utility(p *portal) (session.Tag, error) {
 		return session.Tag{}, sqlstate.New(sqlstate.InsufficientPrivilege, "cannot execute %s within security-restricted operation", command)
 	}
 	await := s.state.AwaitLease // a function may run the statement long after admit
-	if u.traits&noSnapshot != 0 {
-		await = s.state.AwaitPrivileges
+	if u.traits&sessionOnly != 0 {
+		await = s.state.AwaitLeaseUnlessRoot
 	}
 	if u.traits&endsFailure == 0 {
 		if err := await(); err != nil {

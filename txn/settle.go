@@ -57,8 +57,10 @@ func (t *Txn) StepStatement() bool {
 	return true
 }
 
-// AwaitsSnapshot reports whether the transaction belongs to a client, and no statement has taken a snapshot yet.
-func (t *Txn) AwaitsSnapshot() bool { return t.opts.ForClient && t.snapshot.binding == provisional }
+// BeforeFirstSnapshot reports whether the transaction belongs to a client, and no statement has taken a snapshot yet.
+func (t *Txn) BeforeFirstSnapshot() bool {
+	return t.opts.ForClient && t.snapshot.binding == provisional
+}
 
 // Freshen is like StepStatement, but does not count as the first statement of the transaction.
 func (t *Txn) Freshen() {

@@ -62,7 +62,7 @@ var (
 	// (backend.Rights).
 	errDenied = [...]error{
 		backend.Look: &httpError{http.StatusForbidden, "the console is for superusers and members of pg_monitor"},
-		backend.Act:  &httpError{http.StatusForbidden, "only superusers may do this"},
+		backend.Act:  &httpError{http.StatusForbidden, "only superusers may do this, and only root while the node is cut off"},
 	}
 )
 

@@ -142,7 +142,7 @@ func refuse(format string, args ...any) (pgwire.Challenge, error) {
 }
 
 // Challenge implements pgwire.Authenticator. It waits for the catalog lease, because a node without one may have missed new rules, memberships
-// or passwords. None of these applies to root with its certificate, or protects an insecure cluster from root.
+// or passwords. Root does not wait if it has its certificate or the cluster is insecure, so an operator can log in without a quorum.
 func (a *Authenticator) Challenge(l pgwire.Login) (pgwire.Challenge, error) {
 	if _, tcp := l.Addr.(*net.TCPAddr); tcp && (l.User != sql.RootUser || l.Certificate != sql.RootUser && !a.Insecure) {
 		if _, err := a.Catalog.Await(context.Background()); err != nil {
@@ -282,6 +282,9 @@ const authTimeout = 10 * time.Second
 func (a *Authenticator) Credentials(user string) (scram.StoredCredentials, bool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), authTimeout)
 	defer cancel()
+	if _, err := a.Catalog.Await(ctx); err != nil { // the lease may have expired since Challenge
+		return scram.StoredCredentials{}, false, err
+	}
 	role, err := a.role(ctx, user)
 	if err != nil || role == nil || user == sql.RootUser || !role.Login || role.Password == "" || Expired(role, a.Clock.Date()) {
 		return scram.StoredCredentials{}, false, err

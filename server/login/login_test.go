@@ -33,6 +33,8 @@ func TestRulesNeedLease(t *testing.T) {
 		_, err := a.Challenge(pgwire.Login{User: c.user, Peer: pgwire.Peer{Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, Certificate: c.certificate}})
 		require.Equal(t, c.want, err, "%+v", c)
 	}
+	_, _, err := (&Authenticator{Catalog: unleased{}}).Credentials("ada") // a client can delay its proof until the lease has expired
+	require.Equal(t, errNoLease, err)
 }
 
 func TestVerifier(t *testing.T) {

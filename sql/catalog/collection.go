@@ -320,7 +320,7 @@ func (c *Collection) catchUp(ctx context.Context, ts hlc.Timestamp) error {
 // transaction began. Other nodes may have changed the transaction's tables in the meantime. The error is a *kv.RetryError.
 func (c *Collection) Check() error {
 	if c.historical == nil && c.src.Epoch() != c.epoch {
-		return &kv.RetryError{Reason: kv.RetrySerializable}
+		return &kv.RetryError{Reason: kv.RetryLockLost}
 	}
 	return nil
 }

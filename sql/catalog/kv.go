@@ -39,7 +39,7 @@ type Control interface {
 	Meta() *kv.TxnMeta
 	Isolation() kv.Isolation
 	KeepsSnapshot() bool
-	AwaitsSnapshot() bool
+	BeforeFirstSnapshot() bool
 	Advance(ctx context.Context) error
 	SetAsOf(ts hlc.Timestamp)
 	SetWindow(from, until hlc.Timestamp)
@@ -55,7 +55,7 @@ type NoControl struct{}
 func (NoControl) Meta() *kv.TxnMeta             { return new(kv.TxnMeta) }
 func (NoControl) Isolation() kv.Isolation       { return kv.RepeatableRead }
 func (NoControl) KeepsSnapshot() bool           { return true }
-func (NoControl) AwaitsSnapshot() bool          { return false }
+func (NoControl) BeforeFirstSnapshot() bool     { return false }
 func (NoControl) Advance(context.Context) error { return nil }
 func (NoControl) SetAsOf(hlc.Timestamp)         {}
 func (NoControl) SetWindow(_, _ hlc.Timestamp)  {}

@@ -94,7 +94,7 @@ func (c *Collection) find(ctx context.Context, k nameKey) (nameTarget, bool, err
 	}
 	// A read would fix the snapshot of the transaction. After LOCK TABLE, for example, it would then miss the rows of the previous holder.
 	reader := c.txn
-	if c.db != nil && reader.Control().AwaitsSnapshot() {
+	if c.db != nil && reader.Control().BeforeFirstSnapshot() {
 		reader = PastTxn{Sender: c.db, At: c.db.Now()}
 	}
 	_, ok, err := reader.Get(ctx, k.key(), kv.LockNone)

@@ -141,9 +141,12 @@ func (pl *Planner) IsOutdated(c *Plan) bool {
 }
 
 // FitsSnapshot reports whether a plan has the definitions and privileges of all transactions whose rows the active snapshot can see.
+// One of these transactions may also have taken away the role that the session has set.
 func (pl *Planner) FitsSnapshot(c *Plan) (bool, error) {
+	role := pl.state.UserID
 	err := pl.state.CoverSnapshot(c.Plan)
-	return err == nil && !pl.IsOutdated(c), err
+	pl.state.UseRole()
+	return err == nil && pl.state.UserID == role && !pl.IsOutdated(c), err
 }
 
 // unaffected reports whether the objects and statistics that a plan uses are unchanged. It compares them once after each change of others.

@@ -94,7 +94,10 @@ func (q *sequences) draw(ctx context.Context, id types.OID, out []int64) error {
 	coll := q.state.Catalog()
 	if !q.state.Args.RemoteExecutor {
 		if seq, err := sequence.Of(coll, id); err == nil && (seq.Cache > 1 || seq.Cycle) {
-			_ = q.state.RequireGateway() // the profile of the statement learns that a remote executor would decline
+			_ = q.state.RequireGateway()                         // the profile of the statement learns that a remote executor would decline
+			if _, used := q.values[id]; !used && seq.Cache > 1 { // as in PostgreSQL, a new session notices a setval, even on another node
+				q.schema.DropCache(seq)
+			}
 		}
 		return q.schema.Nextval(ctx, coll, id, out, q.reserving(id))
 	}

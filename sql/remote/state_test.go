@@ -42,13 +42,13 @@ var ways = map[string]map[reflect.Type]string{
 		parts: "executor notifications",
 	},
 	"The gateway sends nothing while it is in use (Gateway.Enabled, Gateway.maySend, txn.MayDelegate).": {
-		state: "Temp Filling Active EndedInside",
-		args:  "Subscriber Maintenance",
-		frame: "Limits Stable Applying Firing Event Installing",
-		txn:   "AsOf AnyReplica Defined LastDefinition",
-		view:  "onStandby",
-		eval:  "Seed",
-		parts: "portals past",
+		state:     "Temp Filling Active EndedInside",
+		args:      "Subscriber Maintenance",
+		frame:     "Limits Stable Applying Firing Event Installing",
+		txn:       "AsOf AnyReplica Defined LastDefinition",
+		freshness: "onStandby",
+		eval:      "Seed",
+		parts:     "portals past",
 	},
 	"The remote executor declines a statement that uses it (session.State.RequireGateway).": {
 		state: "Effects ID",
@@ -57,17 +57,17 @@ var ways = map[string]map[reflect.Type]string{
 		parts: "advisory files sender prepared ddl utilities",
 	},
 	"Only the gateway uses it, before or after the statement.": {
-		state: "Closed MayPrecede OldestRead lastWrite timeoutAt siblings wakeFunc ended",
-		args:  "Settings Replication BuiltinSettings BeforeCommit",
-		txn:   "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading Attempt",
-		view:  "mayRead",
-		parts: "remote block retrier",
+		state:     "Closed MayPrecede OldestRead lastWrite timeoutAt siblings wakeFunc ended",
+		args:      "Settings Replication BuiltinSettings BeforeCommit",
+		txn:       "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading Attempt",
+		freshness: "mayRead",
+		parts:     "remote block retrier",
 	},
 	"The remote executor has its own, which holds nothing that a later statement can see.": {
 		state:     "Node Ctx Memory idleCatalog databaseSeen reserveWrites",
 		args:      "RemoteExecutor",
 		txn:       "HeldBytes Begun Calls",
-		view:      "freshFor unleased",
+		freshness: "freshFor withoutLease",
 		eval:      "Ctx Turn Clock Session Sequences System Routines TextSearch",
 		statement: "Outer Subqueries scratch",
 		parts:     "srv recorder variables access planner routines host routineHost",
@@ -75,7 +75,7 @@ var ways = map[string]map[reflect.Type]string{
 	"This table lists its fields.": {
 		state:    "Args Eval Identity Txn",
 		identity: "Frame",
-		txn:      "view",
+		txn:      "freshness",
 		eval:     "statementState",
 		parts:    "state",
 	},
@@ -90,7 +90,7 @@ var (
 	txn       = reflect.TypeFor[session.Txn]()
 	eval      = reflect.TypeFor[expr.EvalContext]()
 	statement = fieldType(eval, "statementState")
-	view      = fieldType(txn, "view")
+	freshness = fieldType(txn, "freshness")
 )
 
 func fieldType(of reflect.Type, name string) reflect.Type {

@@ -13,16 +13,19 @@ import (
 // Schema changes wait only for nodes with a catalog lease. So a node that was paused or cut off may have missed a REVOKE, and learns of it only
 // when it gets a new lease. A check at the commit is not enough, because a statement can send rows or change a sequence before that.
 // The rule is therefore: each log-in, each request and each commit first waits for the lease. A statement waits again after it has taken its
-// snapshot, because the pause may have come in between.
+// snapshot, because the pause may have come in between. There are two exceptions. A rollback never waits. Root does not wait for work that
+// reads no table and has no effects.
 
-// AwaitLease waits until the node has a catalog lease. It returns a *kv.RetryError if others have changed one of the transaction's tables while the
-// node had none. The transaction has then lost its lock on that table, and a read could return wrong rows.
+// AwaitLease waits until the node has a catalog lease, and then checks again whether the session may use its role. It returns a *kv.RetryError if
+// others have changed one of the transaction's tables while the node had no lease. The transaction has then lost its lock on that table, and a
+// read could return wrong rows.
 func (s *State) AwaitLease() error {
 	if !invariant.Mutated(invariant.SkipCatalogLease) {
 		if _, err := s.Node.Catalog.Await(s.Ctx); err != nil {
 			return err
 		}
 	}
+	s.UseRole()
 	if s.Txn.KV == nil {
 		return nil
 	}
@@ -33,12 +36,12 @@ func (s *State) AwaitLease() error {
 	return nil
 }
 
-// AwaitPrivileges is like AwaitLease, for work that neither reads tables nor has effects. It does not wait for root, which has no privileges to
-// lose. So an operator can use SHOW on a node that is cut off, and query its views within a transaction block.
-func (s *State) AwaitPrivileges() error {
-	if source := s.Node.Catalog; s.ClientRoleID == catalog.RoleRoot {
+// AwaitLeaseUnlessRoot is like AwaitLease, for work that neither reads tables nor has effects. It does not wait if root has logged in and
+// is the current role, because root has no privileges to lose. So an operator can use SHOW on a node that is cut off.
+func (s *State) AwaitLeaseUnlessRoot() error {
+	if source := s.Node.Catalog; s.LoginUserID == catalog.RoleRoot && s.ClientRoleID == catalog.RoleRoot {
 		if source.Check() != nil {
-			s.Txn.view.unleased = cmp.Or(s.Txn.view.unleased, source.Snapshot())
+			s.Txn.freshness.withoutLease = cmp.Or(s.Txn.freshness.withoutLease, source.Snapshot())
 		}
 		return nil
 	}
@@ -65,7 +68,7 @@ func (s *State) AwaitLeaseForCommit() (deadline hlc.Timestamp, err error) {
 // slot, and the client would discard the rows.
 func (s *State) outlastsLease() bool {
 	t := &s.Txn
-	if t.view.unleased != nil && s.Node.Catalog.Snapshot().Changed(t.view.unleased) {
+	if t.freshness.withoutLease != nil && s.Node.Catalog.Snapshot().Changed(t.freshness.withoutLease) {
 		return false
 	}
 	return !t.KV.HasWrites() && !t.Catalog.HasChanges() && len(t.Catalog.Locks.AppendUses(nil)) == 0 && len(t.Catalog.Locks.TableLocks()) == 0

@@ -65,7 +65,7 @@ func parseIsolation(name string) (ast.Isolation, bool) {
 // first waits for the open SERIALIZABLE writers, which could fail if the snapshot read their rows. Then it waits until the snapshot is
 // no longer uncertain.
 func (s *State) maybeTakeSafeSnapshot() {
-	if s.Txn.AsOf != 0 || s.Txn.view.onStandby || !s.Txn.Deferrable || s.Txn.Isolation != kv.Serializable || !s.staysReadOnly() {
+	if s.Txn.AsOf != 0 || s.Txn.freshness.onStandby || !s.Txn.Deferrable || s.Txn.Isolation != kv.Serializable || !s.staysReadOnly() {
 		return
 	}
 	// The snapshot is right without this wait. So an error, such as a deadlock, only ends it.

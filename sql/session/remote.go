@@ -28,7 +28,7 @@ func (s *State) ContinueTxn(d *txn.Delegation) *txn.Txn {
 	t, refuse := &s.Txn, s.RequireGateway
 	t.KV = d.Begin(s.Node.DB, txn.Options{Reserve: s.reserveWrites, LocalReplica: s.FastPaths(), PlanCatalog: planCatalog{s}}, refuse)
 	t.Block, t.Isolation, t.Statements, t.Queried = BlockOpen, t.KV.Isolation(), 1, true
-	t.view = viewState{mayRead: true, freshFor: t.Begun} // the gateway has chosen the snapshot
+	t.freshness = freshness{mayRead: true, freshFor: t.Begun} // the gateway has chosen the snapshot
 	s.attachCatalog()
 	t.Catalog.Locks.InsteadOfWait = refuse
 	return s.EnsureTxn()

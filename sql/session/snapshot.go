@@ -29,11 +29,8 @@ const StaleAgeMax = time.Minute
 // the lowest max_staleness of the tables of p. validFrom is the result of TablesValidFrom after p was planned.
 func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom hlc.Timestamp) error {
 	s.Txn.Reading = s.Txn.Reading || p.ReadsTables()
-	if s.Txn.view.onStandby {
-		first := s.IsFirst() && !s.Txn.KV.Used() // p may be newer than the transaction
-		if (first || s.Txn.Isolation == kv.ReadCommitted) && len(s.Active) == 0 {
-			s.MaybeReadStandby()
-		}
+	if s.Txn.freshness.onStandby {
+		s.stepOnStandby()
 		return nil
 	}
 	t, clock := s.Txn.KV, s.Node.DB.Clock()
@@ -63,10 +60,10 @@ func (s *State) TakeSnapshot(p *plan.Physical, tables time.Duration, validFrom h
 // A statement can run functions before TakeSnapshot, for example in the arguments of EXECUTE, or in the CHECK of a parameter's domain.
 // A stable function takes no snapshot of its own, so it would miss all commits since the previous statement.
 func (s *State) FreshenSnapshot() {
-	if t := &s.Txn; t.KV != nil && t.view.freshFor != t.Begun && len(s.Active) == 0 {
-		t.view.freshFor = t.Begun
-		if t.KV.Freshen(); t.view.onStandby && t.Isolation == kv.ReadCommitted {
-			s.MaybeReadStandby()
+	if t := &s.Txn; t.KV != nil && t.freshness.freshFor != t.Begun && len(s.Active) == 0 {
+		t.freshness.freshFor = t.Begun
+		if t.KV.Freshen(); t.freshness.onStandby {
+			s.stepOnStandby()
 		}
 	}
 }
@@ -77,7 +74,7 @@ func (s *State) FreshenSnapshot() {
 func (s *State) CoverSnapshot(p *plan.Physical) error {
 	await := s.AwaitLease
 	if len(p.Tables) == 0 && !p.MayCallUserCode() && !p.Traits.Any(expr.HasEffects|expr.ReadsLargeObjects) {
-		await = s.AwaitPrivileges
+		await = s.AwaitLeaseUnlessRoot
 	}
 	if err := await(); err != nil {
 		return err
@@ -256,7 +253,7 @@ func (s *State) PastTimestamp(d types.Datum, t *types.T, pos ast.Pos) (hlc.Times
 
 // BackupTimestamp is like PastTimestamp, for a moment in a backup. The cluster may have been a standby then.
 func (s *State) BackupTimestamp(d types.Datum, t *types.T, pos ast.Pos) (_ hlc.Timestamp, err error) {
-	if err := s.AwaitPrivileges(); err != nil { // the time may be later than the start of the statement
+	if err := s.AwaitLeaseUnlessRoot(); err != nil { // the time may be later than the start of the statement
 		return 0, err
 	}
 	if !s.MayReadPast() {

@@ -3,6 +3,7 @@ package session
 import (
 	"cmp"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -12,7 +13,7 @@ import (
 // standby reads at one timestamp, or at READ COMMITTED at one for each statement. In contrast to AS OF SYSTEM TIME, it uses the node's catalog and its cached plans.
 
 // InRecovery reports whether the cluster refuses all writes, or did so when the transaction began.
-func (s *State) InRecovery() bool { return s.Txn.view.onStandby || s.Node.Catalog.ReadOnly() }
+func (s *State) InRecovery() bool { return s.Txn.freshness.onStandby || s.Node.Catalog.ReadOnly() }
 
 func (s *State) defaultReadOnly() bool {
 	return s.Vars.DefaultReadOnly || s.Node.Catalog.ReadOnly()
@@ -22,12 +23,12 @@ func (s *State) defaultReadOnly() bool {
 // received rows.
 func (s *State) MaybeReadStandby() {
 	site := s.Node.Catalog.Site()
-	if s.Txn.AsOf != 0 || site.At == 0 && !s.Txn.view.onStandby {
+	if s.Txn.AsOf != 0 || site.At == 0 && !s.Txn.freshness.onStandby {
 		return
 	}
 	at := cmp.Or(site.At, s.Node.DB.Now()) // the cluster may have been promoted
 	s.Txn.KV.SetAsOf(at)
-	s.Txn.view.onStandby, s.Txn.ReadOnly = true, true
+	s.Txn.freshness.onStandby, s.Txn.ReadOnly = true, true
 	s.OldestRead.CompareAndSwap(0, uint64(at))
 }
 
@@ -47,5 +48,13 @@ func (vs *Variables) reportStandby() {
 	if s := vs.state; vs.standby != s.Node.Catalog.ReadOnly() && s.Txn.Block == BlockNone {
 		vs.standby = !vs.standby
 		s.Vars.AssignInternal("in_hot_standby", settings.OnOff(vs.standby))
+	}
+}
+
+// stepOnStandby gives a new statement the present moment of the standby, if the isolation level permits this.
+func (s *State) stepOnStandby() {
+	first := s.IsFirst() && !s.Txn.KV.Used() // the plan of the statement may be newer than the transaction
+	if (first || s.Txn.Isolation == kv.ReadCommitted) && len(s.Active) == 0 {
+		s.MaybeReadStandby()
 	}
 }

@@ -80,22 +80,22 @@ type Txn struct {
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
 	LastDefinition uint32
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
-	Reading bool
-	Attempt Attempt
-	Numbers TxnNumbers
-	view    viewState
+	Reading   bool
+	Attempt   Attempt
+	Numbers   TxnNumbers
+	freshness freshness
 }
 
-// viewState records how current the snapshot and the catalog of Txn.KV are. Each new KV transaction resets it.
-type viewState struct {
+// freshness records how current the snapshot and the catalog of Txn.KV are. Each new KV transaction resets it.
+type freshness struct {
 	// mayRead means that EnsureTxn has returned KV.
 	mayRead bool
 	// onStandby means that KV reads at a moment of a standby (standby.go).
 	onStandby bool
 	// freshFor is the value of Txn.Begun for which FreshenSnapshot has nothing to do.
 	freshFor uint64
-	// unleased is the catalog with which the transaction has first run a statement without a catalog lease, or nil (lease.go).
-	unleased *catalog.Snapshot
+	// withoutLease is the catalog with which the transaction has first run a statement without a catalog lease, or nil (lease.go).
+	withoutLease *catalog.Snapshot
 }
 
 // ImplicitBlock describes a transaction in the state BlockImplicit.
@@ -184,8 +184,8 @@ func (s *State) StartModes() {
 func (s *State) EnsureTxn() *txn.Txn {
 	t := s.EnsureTxnWithoutSnapshot()
 	s.FreshenSnapshot()
-	if !s.Txn.view.mayRead {
-		s.Txn.view.mayRead = true
+	if !s.Txn.freshness.mayRead {
+		s.Txn.freshness.mayRead = true
 		s.maybeTakeSafeSnapshot()
 	}
 	return t
@@ -207,7 +207,7 @@ func (s *State) openTxn() {
 	if s.Txn.Block == BlockNone {
 		s.StartModes()
 	}
-	s.Txn.view = viewState{freshFor: s.Txn.Begun}
+	s.Txn.freshness = freshness{freshFor: s.Txn.Begun}
 	s.Txn.KV = s.Node.DB.Begin(txn.Options{
 		Isolation:         s.Txn.Isolation,
 		Name:              s.Vars.ApplicationName,
@@ -346,7 +346,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 // ResetTxn forgets a transaction that has ended. It keeps the modes, which AND CHAIN needs.
 func (s *State) ResetTxn() {
 	t := &s.Txn
-	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.view.onStandby = nil, nil, 0, false, false
+	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.freshness.onStandby = nil, nil, 0, false, false
 	t.Block, t.Implicit.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()

@@ -110,7 +110,7 @@ func (w *privileges) use(cl *client, n int64) {
 			cl.r.anomaly("revoked privilege", "at %s, r%d has run %q on node %d", time.Since(cl.r.began), n, text, cl.s.node)
 		}
 		if len(rows) == 0 {
-			return // the role may have changed
+			continue
 		}
 		if secret, _ := strconv.ParseInt(rows[0][0], 10, 64); secret >= n {
 			cl.r.anomaly("leaked secret", "at %s, r%d has read %d with %q on node %d", time.Since(cl.r.began), n, secret, text, cl.s.node)

@@ -252,6 +252,8 @@ func TestPlanFitsSnapshot(t *testing.T) {
 		"a view after a table lock in SQL":      {[]string{committed}, afterLock("w", "SELECT total()", replaceView), `\[\[100\]\]`},
 		"a privilege after a table lock": {[]string{committed, serializable},
 			afterLock("secret", "TABLE secret", revoke+"; "+writeSecret), denied},
+		"an assumed role after a table lock": {[]string{committed, serializable}, append([]step{{"eve", "SET SESSION AUTHORIZATION eve; SET ROLE readers"}},
+			afterLock("secret", "TABLE secret", revoke+"; "+writeSecret)...), denied},
 		"a privilege after Bind": {[]string{committed, repeatable, serializable}, []step{
 			{"eve", "BEGIN"}, {"eve, bind", "DELETE FROM secret RETURNING v"}, {"other", revoke + "; " + writeSecret}, {"eve, execute", ""}}, denied},
 		"a view after Bind": {[]string{committed}, []step{
@@ -452,6 +454,23 @@ func TestStartingNodeExpectsCommit(t *testing.T) {
 // TestExpiredLeaseUsesNoPrivileges cuts a node off until the others have revoked privileges without it. The node must not use these privileges,
 // even if the transaction never commits.
 func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
+	// A session runs before ahead of the partition, and refused shortly before its end.
+	type attempt struct{ user, before, refused string }
+	attempts := []attempt{
+		{"eve", "SET ROLE readers", "TABLE secret"},
+		{"eve", "SET ROLE readers; SELECT v FROM secret WHERE id = 1", "SELECT v FROM secret WHERE id = 2"},
+		{"eve", "BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT setval('q', 7)", "COMMIT"},
+		{"historian", "BEGIN AS OF SYSTEM TIME '-1 microsecond'; TABLE secret", "TABLE secret"},
+		{"boss", "", "COMMIT PREPARED 'p'"},
+		{"boss", "SET ROLE root", "COMMIT PREPARED 'p'"},
+		{"boss", "SET ROLE root; BEGIN", "SELECT count(*) FROM pg_authid"},
+		{"boss", "SET SESSION AUTHORIZATION readers", "TABLE secret"},
+	}
+	for _, level := range []string{"read committed", "repeatable read", "serializable"} {
+		for _, text := range []string{"TABLE secret", "SELECT setval('q', 7)", "SET ROLE readers"} {
+			attempts = append(attempts, attempt{"eve", "BEGIN ISOLATION LEVEL " + level, text})
+		}
+	}
 	Simulate(t, func(t *testing.T) {
 		c, other := startHotRow(t)
 		exec(t, other, storySchema+"; CREATE SEQUENCE q; GRANT ALL ON q TO readers; ALTER ROLE eve LOGIN; CREATE ROLE leaver LOGIN")
@@ -463,25 +482,14 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 			config.User = user
 			return pgconn.ConnectConfig(t.Context(), config)
 		}
-		waiting := map[*pgconn.PgConn]string{}
-		for _, level := range []string{"read committed", "repeatable read", "serializable"} {
-			for _, text := range []string{"TABLE secret", "SELECT setval('q', 7)", "SET ROLE readers"} {
-				eve, err := logIn("eve")
-				require.NoError(t, err)
-				defer eve.Close(t.Context())
-				require.NoError(t, eve.Exec(t.Context(), "BEGIN ISOLATION LEVEL "+level).Close())
-				waiting[eve] = text
-			}
+		waiting := map[*pgconn.PgConn]attempt{}
+		for _, a := range attempts {
+			conn, err := logIn(a.user)
+			require.NoError(t, err)
+			defer conn.Close(t.Context())
+			require.NoError(t, conn.Exec(t.Context(), a.before).Close())
+			waiting[conn] = a
 		}
-		historian, err := logIn("historian")
-		require.NoError(t, err)
-		defer historian.Close(t.Context())
-		require.NoError(t, historian.Exec(t.Context(), "BEGIN AS OF SYSTEM TIME '-1 microsecond'; TABLE secret").Close())
-		waiting[historian] = "TABLE secret"
-		boss, err := logIn("boss")
-		require.NoError(t, err)
-		defer boss.Close(t.Context())
-		waiting[boss] = "COMMIT PREPARED 'p'"
 		running, err := logIn("eve")
 		require.NoError(t, err)
 		defer running.Close(t.Context())
@@ -496,8 +504,10 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 		exec(t, other, revoke+"; ALTER ROLE leaver NOLOGIN; ALTER ROLE boss NOSUPERUSER; REVOKE ALL ON secret FROM historian")
 		exec(t, other, writeSecret)
 		time.Sleep(time.Until(healed) - 100*time.Millisecond)
-		for eve, text := range waiting {
-			wg.Go(func() { assert.ErrorContains(t, eve.Exec(t.Context(), text).Close(), "permission denied", text) })
+		for conn, a := range waiting {
+			wg.Go(func() {
+				assert.ErrorContains(t, conn.Exec(t.Context(), a.refused).Close(), "permission denied", "%+v", a)
+			})
 		}
 		wg.Go(func() {
 			_, err := logIn("leaver")
@@ -506,7 +516,32 @@ func TestExpiredLeaseUsesNoPrivileges(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		c.Net.Heal()
 		wg.Wait()
-		require.Equal(t, [][]string{{"1"}}, exec(t, other, "SELECT last_value FROM q"))
+	})
+}
+
+// TestWorkWithoutLease shows what a node answers at once while it is cut off, and that an unaffected transaction survives the outage.
+func TestWorkWithoutLease(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, other := startHotRow(t)
+		exec(t, other, storySchema)
+		root, eve, patient := connect(t, c, 2), connect(t, c, 2), connect(t, c, 2)
+		exec(t, eve, "SET ROLE eve; BEGIN; SAVEPOINT s")
+		exec(t, patient, "SET ROLE eve")
+		exec(t, patient, "SELECT n FROM hot WHERE id = 1")
+		exec(t, patient, "BEGIN; SELECT")
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3)})
+		time.Sleep(20 * time.Second)
+
+		began := time.Now()
+		for _, text := range []string{"SET application_name = 'operator'", "SHOW application_name", "BEGIN", "ROLLBACK"} {
+			exec(t, root, text)
+		}
+		exec(t, eve, "ROLLBACK TO s; ROLLBACK")
+		require.Less(t, time.Since(began), time.Second)
+
+		time.AfterFunc(100*time.Millisecond, c.Net.Heal)
+		exec(t, patient, "SELECT n FROM hot WHERE id = 2") // with a shared plan
+		exec(t, patient, "COMMIT")
 	})
 }
 

@@ -171,8 +171,8 @@ type Txn struct {
 // KeepsSnapshot returns false. The snapshot can move, like that of a *txn.Txn at READ COMMITTED.
 func (t *Txn) KeepsSnapshot() bool { return false }
 
-// AwaitsSnapshot returns false.
-func (t *Txn) AwaitsSnapshot() bool { return false }
+// BeforeFirstSnapshot returns false.
+func (t *Txn) BeforeFirstSnapshot() bool { return false }
 
 // ReadTimestamp implements catalog.Txn.
 func (t *Txn) ReadTimestamp() hlc.Timestamp { return t.ts }

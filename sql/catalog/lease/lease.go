@@ -433,7 +433,7 @@ const margin = time.Second
 func (s *Source) Check() error { return s.check(s.term.Load().until()) }
 
 func (s *Source) check(until hlc.Timestamp) error {
-	if until == hlc.Max || s.cfg.DB.Now() < until && !s.cfg.ClockMayLag() {
+	if until == hlc.Max || !s.cfg.ClockMayLag() && s.cfg.DB.Now() < until { // in this order, because the clock may catch up in between
 		return nil
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "the catalog lease of the node has expired").
