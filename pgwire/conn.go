@@ -199,6 +199,7 @@ func (c *conn) read() (typ byte, body []byte, err error) {
 			if err := c.answer(); err != nil {
 				return 0, nil, errClientGone
 			}
+			s.CheckIdle()
 		}
 		if err := c.interrupted(s); err != nil {
 			return 0, nil, err

@@ -235,11 +235,14 @@ func (s *Session) Cancel() { s.state.Ctx.Cancel(session.ErrCancelRequest) }
 func (s *Session) Terminate() { s.state.Terminate(session.ErrSessionClosed) }
 
 // SetWake sets the function that wakes the connection while it waits for its client. The connection then calls
-// DeliverNotifications and Ended. Any goroutine may call f. SetWake must be called before the session is used.
+// DeliverNotifications, CheckIdle and Ended. Any goroutine may call f. SetWake must be called before the session is used.
 func (s *Session) SetWake(f func()) { s.state.SetWake(f) }
 
 // Ended returns the error with which the session must end, or nil if it may continue.
 func (s *Session) Ended() error { return s.state.Ended() }
+
+// CheckIdle does the regular work of a session that waits for its client. Call it before each such wait, and then call Ended.
+func (s *Session) CheckIdle() { s.advisory.CheckIdle() }
 
 // Interrupted returns the error with which the running statement must end, or nil. It is called while a statement waits for the
 // client.

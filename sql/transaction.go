@@ -1,7 +1,6 @@
 package sql
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -487,13 +486,20 @@ func (b *block) prepareCommit() (err error) {
 	if err := b.finishJournal(); err != nil {
 		return err
 	}
-	if hook := b.state.Args.BeforeCommit; hook != nil && (b.state.Txn.KV.HasWrites() || b.notifications.Sends()) {
+	hasEffects := b.state.Txn.KV.HasWrites() || b.notifications.Sends()
+	if hook := b.state.Args.BeforeCommit; hook != nil && hasEffects {
 		if err := hook(b.state.Ctx, b.state.Txn.Catalog.Txn()); err != nil {
 			return err
 		}
 	}
-	if err := b.advisory.CheckFence(); err != nil {
-		return err
+	if hasEffects {
+		if err := b.advisory.CheckFence(); err != nil {
+			return err
+		}
+	} else if len(b.advisory.Txn) > 0 { // the reads may rely on the locks; commitDeadline does the same for writes
+		if _, err := b.advisory.Verify(b.state.Ctx); err != nil {
+			return err
+		}
 	}
 	if _, err := b.state.AwaitLeaseForCommit(); err != nil {
 		return err
@@ -513,11 +519,19 @@ func (b *block) prepareAttempt() (hlc.Timestamp, error) {
 	if err != nil {
 		return 0, err
 	}
+	deadline, err := b.commitDeadline()
+	return txn.EarlierDeadline(expected, deadline), err
+}
+
+// commitDeadline returns the last timestamp at which the node certainly has its catalog lease, and the session its advisory locks. The result is 0
+// if there is no limit.
+func (b *block) commitDeadline() (hlc.Timestamp, error) {
 	leased, err := b.state.AwaitLeaseForCommit()
-	if expected != 0 && leased != 0 {
-		return min(expected, leased), err
+	if err != nil {
+		return 0, err
 	}
-	return cmp.Or(expected, leased), err
+	locked, err := b.advisory.Verify(b.state.Ctx)
+	return txn.EarlierDeadline(leased, locked), err
 }
 
 // endLeased commits or prepares a transaction while the node has a catalog lease. After the lease ends, other nodes may change

@@ -94,7 +94,7 @@ func (b *block) prepareAs(gid string) error {
 	}
 	number := t.Announce()
 	var row *catalog.Prepared
-	err := b.endLeased(t, b.state.AwaitLeaseForCommit, func() error {
+	err := b.endLeased(t, b.commitDeadline, func() error {
 		return t.Prepare(b.state.Ctx, b.state.Txn.Catalog.LockedShared(), func(ctx context.Context, id kv.TxnID, anchor keys.Key) error {
 			row = &catalog.Prepared{
 				GID: gid, ID: id, Owner: b.state.UserID, Database: b.state.Database, At: time.Now(), Anchor: anchor, Number: uint64(number),

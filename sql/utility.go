@@ -167,6 +167,9 @@ func init() {
 
 	schemaChange = &utilityStatement{traits: writes | repeatable | inRoutines, kind: observe.KindDDL, run: func(s *Session, p *portal) (tag, error) {
 		s.state.EnsureTxn()
+		if err := s.advisory.CheckFence(); err != nil { // a long schema change commits in transactions of its own
+			return tag{}, err
+		}
 		return s.ddl.execute(p.stmt.AST, p.stmt.Text, p.arguments())
 	}}
 }

@@ -112,7 +112,7 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 
 // Unlock releases locks before the end of the transaction, which must not have written the keys. If a leaseholder does not
 // answer, Unlock returns an error, and the locks are released in the background. The transaction must then not lock these keys
-// again.
+// again. The leaseholders remember the locks like those of a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory).
 func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 	if t.status != statusOpen {
 		return ErrFinished
@@ -126,9 +126,9 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] })
 	})
-	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, true)
+	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, false)
 	if err != nil {
-		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans, undone: true})
+		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans})
 	}
 	return err
 }

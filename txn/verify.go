@@ -26,6 +26,39 @@ import (
 // the promise.
 const verifySlack = 100 * time.Millisecond
 
+// VerifyLocks is for a transaction whose locks protect the writes of another one. It returns the last timestamp at which that one may commit, or 0
+// if t has no locks. If a lock may have been lost, it returns a *kv.RetryError. It usually sends at most one request within the guarantee of a lock.
+func (t *Txn) VerifyLocks(ctx context.Context) (deadline hlc.Timestamp, err error) {
+	if t.status != statusOpen {
+		return 0, ErrFinished
+	}
+	// A leaseholder cannot extend the guarantee while its lease or the stored bound of its clock is overdue, for example after a slow sync.
+	for waited := time.Duration(0); ; waited += verifySlack {
+		if err := t.committer.verifyLocks(ctx, nil, 0); err != nil {
+			return 0, err
+		}
+		if t.locks.validUntil > t.db.Now() || waited >= guaranteeWaitMax {
+			return t.locks.commitDeadline(0), nil
+		}
+		select {
+		case <-time.After(verifySlack):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+}
+
+// guaranteeWaitMax limits how long VerifyLocks waits for a guarantee that has not expired yet.
+const guaranteeWaitMax = 5 * time.Second
+
+// EarlierDeadline returns the earlier of two deadlines for a commit. Zero means no limit.
+func EarlierDeadline(a, b hlc.Timestamp) hlc.Timestamp {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
 // verifyLocks asks the leaseholders whether the transaction still holds its locks, which a failover can lose. Afterwards, the transaction
 // must commit before t.locks.validUntil.
 //

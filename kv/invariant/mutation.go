@@ -119,6 +119,8 @@ const (
 	TrustStores Mutation = "trust-stores"
 	// SkipCatalogLease lets a node without a catalog lease begin statements.
 	SkipCatalogLease Mutation = "skip-catalog-lease"
+	// TrustAdvisoryLocks lets a transaction commit without verifying the advisory locks of its session.
+	TrustAdvisoryLocks Mutation = "trust-advisory-locks"
 	// DropUnmatchedRows is a deliberate bug: the planner turns an outer join into an inner join under an IS NULL filter. That is valid only
 	// under IS NOT NULL.
 	DropUnmatchedRows Mutation = "drop-unmatched-rows"
@@ -144,5 +146,5 @@ var Mutations = []Mutation{
 	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots, SkipCommitWait,
 	SkipRecall, ForgetFollowerReads, IgnoreSilentHolders, EndRecallsEarly, GrantBesideWrites, KeepReadLeases, ForgetReadLeases,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
-	TidyVoidVersions, SkipCatalogLease,
+	TidyVoidVersions, SkipCatalogLease, TrustAdvisoryLocks,
 }

@@ -100,11 +100,13 @@ type heldLock struct {
 
 // holder is a transaction that holds advisory locks.
 type holder struct {
-	*txn.Txn
+	txn *txn.Txn
 	// locks is the number of keys that it has locked.
 	locks int
 	// dropped are the keys whose locks the next call of free releases.
 	dropped []keys.Key
+	// lost means that another session may have acquired one of its locks.
+	lost bool
 }
 
 // grant is one acquisition of an advisory lock.
@@ -128,6 +130,7 @@ type Locks struct {
 	// There are several only if a leaseholder did not answer when a lock was released.
 	holders []*holder
 	open    bool
+	idle    idleCheck
 	// recent are the session-level locks that the running statement has acquired.
 	recent []grant
 	// Txn are the transaction-level locks, in the order of their acquisition.
@@ -203,18 +206,18 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 	var h *holder
 	var sharedAt uint32
 	if other != nil {
-		h, sharedAt = other.holder, other.holder.Meta().Seq
+		h, sharedAt = other.holder, other.holder.txn.Meta().Seq
 	} else {
 		h = ls.openHolder()
 		h.locks++
 	}
-	h.SetLockTimeout(ls.state.Vars.Timeouts.Lock)
-	h.SetSiblings(ls.heldUp(h))
-	ok, err := obtain(ctx, h.Txn, key.encode(ls.state.Database), strength, try)
+	h.txn.SetLockTimeout(ls.state.Vars.Timeouts.Lock)
+	h.txn.SetSiblings(ls.heldUp(h))
+	ok, err := obtain(ctx, h.txn, key.encode(ls.state.Database), strength, try)
 	taken := ok || err != nil // a request that was cancelled may still have got the lock
 	token := int64(0)
 	if ok && err == nil {
-		token, ok, err = ls.noteGrant(ctx, h.Txn, key, mode, try)
+		token, ok, err = ls.noteGrant(ctx, h.txn, key, mode, try)
 	}
 	if ok && err == nil {
 		return &heldLock{holder: h, token: token, sharedAt: sharedAt}, nil
@@ -231,12 +234,12 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 
 // openHolder returns the transaction for new locks.
 func (ls *Locks) openHolder() *holder {
-	if n := len(ls.holders); n > 0 && ls.open && ls.holders[n-1].Open() {
+	if n := len(ls.holders); n > 0 && ls.open && ls.holders[n-1].txn.Open() {
 		return ls.holders[n-1]
 	}
-	h := &holder{Txn: ls.state.Node.DB.Begin(txn.Options{Name: "advisory lock", Session: ls.state.ID, Isolation: kv.ReadCommitted})}
+	h := &holder{txn: ls.state.Node.DB.Begin(txn.Options{Name: "advisory lock", Session: ls.state.ID, Isolation: kv.ReadCommitted})}
 	ls.holders, ls.open = append(ls.holders, h), true
-	ls.tellSiblings()
+	ls.holdersChanged()
 	return h
 }
 
@@ -244,17 +247,15 @@ func (ls *Locks) openHolder() *holder {
 func (ls *Locks) free() {
 	for i := len(ls.holders) - 1; i >= 0; i-- {
 		h := ls.holders[i]
-		switch {
-		case h.locks == 0:
+		// Even the last locks need Unlock. After a rollback, the leaseholder would not remember that this session has had them.
+		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
+			ls.open = false
+		}
+		if h.dropped = nil; h.locks == 0 {
 			ls.holders = slices.Delete(ls.holders, i, i+1)
-			ls.tellSiblings()
-			h.Rollback(ls.state.Ctx)
-			h.Close()
-		case len(h.dropped) > 0:
-			if h.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
-				ls.open = false
-			}
-			h.dropped = nil
+			ls.holdersChanged()
+			h.txn.Rollback(ls.state.Ctx)
+			h.txn.Close()
 		}
 	}
 }
@@ -287,7 +288,7 @@ func (ls *Locks) Undo(m Mark) bool {
 func (ls *Locks) heldUp(h *holder) (ids []kv.TxnID) {
 	for _, other := range ls.holders {
 		if other != h {
-			ids = append(ids, other.ID())
+			ids = append(ids, other.txn.ID())
 		}
 	}
 	if ls.state.Txn.KV != nil {
@@ -296,11 +297,12 @@ func (ls *Locks) heldUp(h *holder) (ids []kv.TxnID) {
 	return ids
 }
 
-// tellSiblings tells the session which transactions hold its advisory locks.
-func (ls *Locks) tellSiblings() {
+// holdersChanged tells the session which transactions hold its advisory locks.
+func (ls *Locks) holdersChanged() {
+	ls.scheduleIdleCheck()
 	var ids []kv.TxnID
 	for _, h := range ls.holders {
-		ids = append(ids, h.ID())
+		ids = append(ids, h.txn.ID())
 	}
 	ls.state.SetSiblings(ids)
 }
@@ -388,21 +390,31 @@ func (ls *Locks) token(ctx context.Context, key lockID) (int64, error) {
 	if held == nil {
 		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "you don't own a lock of type ExclusiveLock")
 	}
-	if held.token == 0 {
-		var err error
-		if held.token, _, err = ls.state.Node.DB.Increment(ctx, key.counterKey(ls.state.Database), 1, 0, false); err != nil {
-			return 0, err
-		}
+	if held.token != 0 {
+		return held.token, nil
 	}
-	return held.token, nil
+	// A session that has lost the lock must not get a token above that of the new holder. The first check spares that holder's token in most
+	// cases. The second one is necessary, because the lock can be lost in between.
+	if _, err := ls.Verify(ctx); err != nil {
+		return 0, err
+	}
+	token, _, err := ls.state.Node.DB.Increment(ctx, key.counterKey(ls.state.Database), 1, 0, false)
+	if err == nil {
+		_, err = ls.Verify(ctx)
+	}
+	if err != nil {
+		return 0, err
+	}
+	held.token = token
+	return token, nil
 }
 
 // CheckFence returns an error if the transaction has an old fencing token. It locks the counter until the transaction ends, so
-// later grants must wait.
+// later grants must wait. Call it before a commit that has effects.
 func (ls *Locks) CheckFence() error {
 	f := &ls.state.Vars.Fence
 	t := ls.state.Txn.KV
-	if !f.Set || !t.HasWrites() {
+	if !f.Set {
 		return nil
 	}
 	key := lockID{space: f.Keys, value: f.Key}.counterKey(ls.state.Database)
@@ -492,7 +504,7 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 	if ls.held[1-mode][key] == nil {
 		held.holder.locks--
 		held.holder.dropped = append(held.holder.dropped, key.encode(ls.state.Database))
-	} else if held.sharedAt != 0 && held.holder.Open() {
-		_ = held.holder.UnlockKeysSince(ls.state.Ctx, [][]byte{key.encode(ls.state.Database)}, held.sharedAt) // otherwise it stays exclusive
+	} else if held.sharedAt != 0 && held.holder.txn.Open() {
+		_ = held.holder.txn.UnlockKeysSince(ls.state.Ctx, [][]byte{key.encode(ls.state.Database)}, held.sharedAt) // otherwise it stays exclusive
 	}
 }

@@ -60,6 +60,8 @@ func (l *leaseholder) Send(_ context.Context, b *kv.Batch) error {
 					delete(l.locks, h)
 				}
 			}
+		case kv.OpVerifyLock:
+			o.TS = hlc.Max
 		case kv.OpScan:
 			if counted {
 				o.Rows.Append(o.Key, nil, 1)

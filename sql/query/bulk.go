@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -24,7 +25,7 @@ import (
 //   - The isolation level is not REPEATABLE READ, because the snapshot must move forward to contain the rows.
 //   - No savepoint is open, because rolling back to it would not remove the rows. The same holds for a write mark, which would not hide them.
 type BulkTxn struct {
-	*txn.Txn
+	run.Writer
 	Loader *change.Loader
 	rows   int
 }
@@ -39,7 +40,7 @@ func (ex *Executor) BulkFor(t *catalog.Table, ddl *change.Session) *BulkTxn {
 	if old, ok := ex.state.Txn.Catalog.Original(t.ID).(*catalog.Table); ok && old != nil && old.Primary.ID == t.Primary.ID {
 		return nil
 	}
-	return &BulkTxn{Txn: ex.state.Txn.KV, Loader: ex.node.Schema.NewLoader(ex.state.Ctx, ddl, t)}
+	return &BulkTxn{Writer: ex.state.Txn.KV, Loader: ex.node.Schema.NewLoader(ex.state.Ctx, ddl, t)}
 }
 
 // bulkRowsMin is the number of rows that the transaction writes itself. So a small table needs no job that guards its rows.
@@ -55,7 +56,7 @@ func (b *BulkTxn) Write(ctx context.Context, w txn.Write) error {
 			return b.Loader.Put(w.Key, w.Value)
 		}
 	}
-	return b.Txn.Write(ctx, w)
+	return b.Writer.Write(ctx, w)
 }
 
 // Fill implements change.Client.Fill, and returns the number of rows.

@@ -387,8 +387,8 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 	req.fingerprint, req.anyReplica, req.mayEnd = snapshot.Fingerprint(s.Database), route.spread, st.Chosen.Call && !s.Txn.InBlock()
 	// Let the other node commit only if the statement cannot fail on the gateway afterwards. Otherwise the client would get an error for a
 	// statement that has committed. Such a failure is possible if result rows must be converted to the client's encoding, which may lack
-	// one of their characters.
-	if st.Ends && role == txn.SoleWriter && route.written.Start != nil && !t.Used() && !s.Vars.Fence.Set &&
+	// one of their characters. And only the gateway can check a fence, or verify the advisory locks that the siblings of t hold.
+	if st.Ends && role == txn.SoleWriter && route.written.Start != nil && !t.Used() && !s.Vars.Fence.Set && len(t.Meta().Siblings) == 0 &&
 		(f.result == nil || !s.Vars.Conversion.ClientEncoding.Converts()) {
 		req.permit = txn.NewCommitPermit(t, route.written)
 	}

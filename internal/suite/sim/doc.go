@@ -29,8 +29,9 @@
 //	                           queue      SKIP LOCKED returns only new jobs, and each one once
 //	                           search     a GIN index agrees with its table in one snapshot
 //
-//	                           or of one (TestPrivileges)
+//	                           or of one (TestPrivileges, TestTurns)
 //	                           privileges no node accepts a privilege after its REVOKE
+//	                           turns      counters under advisory locks lose no update
 //
 // Meanwhile, the replicas of all ranges are watched (redundancy). No change may reduce the replicas of a range below the number
 // that it should have.

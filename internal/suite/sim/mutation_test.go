@@ -49,7 +49,8 @@ var mutants = map[invariant.Mutation]Config{
 
 	invariant.SkipCommitWait: {Level: history.RepeatableRead, Faults: []Fault{Split}, Relay: true},
 
-	invariant.SkipCatalogLease: {Level: history.ReadCommitted, Faults: []Fault{Isolate}, Privileges: true},
+	invariant.SkipCatalogLease:   {Level: history.ReadCommitted, Faults: []Fault{Isolate}, Privileges: true},
+	invariant.TrustAdvisoryLocks: {Level: history.ReadCommitted, Faults: []Fault{Isolate, Pause}, Turns: true},
 
 	invariant.SkipRecall:          leasing(history.Serializable, Split),
 	invariant.ForgetFollowerReads: leasing(history.Serializable, SlowLink),

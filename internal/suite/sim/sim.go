@@ -42,8 +42,8 @@ type Config struct {
 	Pairs bool
 	// Relay runs only the workloads relay, registers and stale, which depend most on clocks.
 	Relay bool
-	// Privileges runs only the workload privileges.
-	Privileges bool
+	// Privileges runs only the workload privileges, and Turns only the workload turns.
+	Privileges, Turns bool
 	// NoFastPaths turns spanlite.fast_paths off. All commits in several ranges then have intents.
 	NoFastPaths bool
 	// Spills makes most sessions spill their writes after a few keys, as large transactions do.
@@ -139,6 +139,9 @@ func Run(t *testing.T, cfg Config) *Result {
 	}
 	if cfg.Privileges {
 		r.workloads = []workload{new(privileges)}
+	}
+	if cfg.Turns {
+		r.workloads = []workload{new(turns)}
 	}
 	r.starts = make([]atomic.Int32, cfg.Nodes)
 	r.releases.previous = slices.Repeat([]bool{cfg.Previous}, cfg.Nodes)

@@ -166,6 +166,15 @@ func TestClocks(t *testing.T) {
 	})
 }
 
+// TestTurns lets nodes fail while their clients hold advisory locks.
+func TestTurns(t *testing.T) {
+	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
+		cfg := randomConfig(seed)
+		cfg.Turns, cfg.Clients, cfg.Previous = true, 12, false
+		check(t, cfg)
+	})
+}
+
 // TestPrivileges revokes privileges while nodes lose their catalog leases.
 func TestPrivileges(t *testing.T) {
 	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {

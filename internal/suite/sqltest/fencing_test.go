@@ -40,6 +40,9 @@ func TestFencing(t *testing.T) {
 	require.Equal(t, "55000", sqlclient.Code(err))
 	require.ErrorContains(t, err, "fencing token")
 	require.Equal(t, "55000", sqlclient.Code(a.Exec(ctx, "INSERT INTO t VALUES (3)")))
+	for _, text := range []string{"CREATE INDEX ON t (id)", "CREATE INDEX CONCURRENTLY ON t (id)", "ALTER TABLE t ADD CHECK (id > 0)", "NOTIFY c"} {
+		require.Equal(t, "55000", sqlclient.Code(a.Exec(ctx, text)), text)
+	}
 	require.NoError(t, a.Exec(ctx, "SELECT * FROM t")) // reads are still permitted
 	require.NoError(t, a.Exec(ctx, "RESET spanlite.fence; INSERT INTO t VALUES (4)"))
 	require.Equal(t, "22023", sqlclient.Code(a.Exec(ctx, "SET spanlite.fence = 'x'")))

@@ -35,6 +35,7 @@ var checkers = []checker{
 	{"sim-torn", seededDir, "TestTornCommits", 1},
 	{"sim-clocks", seededDir, "TestClocks", 3},
 	{"sim-privileges", seededDir, "TestPrivileges", 2},
+	{"sim-turns", seededDir, "TestTurns", 2},
 	{"sim-sick", seededDir, "TestSickNode", 3},
 	{"sim-identity", seededDir, "TestIdentity", 3},
 	{"interleavings", suite + "sim/interleave", "TestPrograms", 10},
