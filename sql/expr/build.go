@@ -396,7 +396,7 @@ func (r *Registry) inList(s *types.Settings, arg Expr, t *types.T, list []Expr, 
 		if err != nil {
 			return nil, err
 		}
-		if !ok || Has(c, PerExecution|ChecksDomain) {
+		if !ok || Has(c, PerExecution) {
 			return nil, nil
 		}
 		d, err := c.Eval(ec, nil)

@@ -121,8 +121,7 @@ func foldable(e Expr) bool {
 			return false
 		}
 	case *Cast:
-		// As in PostgreSQL, each execution checks a domain, because a constraint such as VALUE > now() can change its result.
-		if e.large || e.OwnTraits().Any(ChecksDomain) {
+		if e.large {
 			return false
 		}
 	}
@@ -155,7 +154,7 @@ func foldCase(ec *EvalContext, e *Case) Expr {
 	kept, otherwise, decided := make([]When, 0, len(e.Whens)), e.Else, false
 	for _, w := range e.Whens {
 		chosen, constant := w.Cond.(*Const)
-		if !constant && e.Operand != nil && !Has(w.Cond, PerExecution|ChecksDomain) {
+		if !constant && e.Operand != nil && !Has(w.Cond, PerExecution) {
 			test := &Case{Operand: e.Operand, Whens: []When{{Cond: w.Cond, Result: &Const{T: types.Bool, Value: types.NewBool(true)}}}, T: types.Bool}
 			if d, err := test.Eval(ec, nil); err == nil {
 				chosen, constant = &Const{T: types.Bool, Value: d}, true

@@ -26,6 +26,9 @@ const (
 
 	// CallsStable says that the value depends on settings, tables or the time of the transaction. So a plan cannot contain the value.
 	CallsStable
+	// Unfoldable is like CallsStable, for the expressions that PostgreSQL nevertheless accepts in an index: a cast to a domain with constraints,
+	// and JSON_VALUE or JSON_QUERY. For example, a constraint may be VALUE > now().
+	Unfoldable
 	// CallsVolatile marks the call of a volatile function.
 	CallsVolatile
 	// ReadsChangingRows marks a query that locks rows, or reads a sequence or the working table of a recursion.
@@ -81,7 +84,7 @@ const (
 	// PerRow expressions can have several values during one run of a query.
 	PerRow = Immovable | ReadsRow
 	// PerExecution expressions have no value that planning could compute.
-	PerExecution = Mutable | ReadsRow | ReadsOuterRow | ReadsParams
+	PerExecution = Mutable | Unfoldable | ReadsRow | ReadsOuterRow | ReadsParams
 	// Unrepeatable queries may return other rows in a second run with the same outer values.
 	Unrepeatable = CallsVolatile | ReadsChangingRows
 	// ReadsTables marks expressions that read tables at the snapshot of the statement.
@@ -253,7 +256,7 @@ func (e *Cast) OwnTraits() Traits {
 		return 0
 	}
 	from := e.Arg.Type()
-	return CallsStable.If(castIsStable(from, e.T)) | MayFail.If(!widens(from, e.T)) | ChecksDomain.If(constrained(e.T))
+	return CallsStable.If(castIsStable(from, e.T)) | MayFail.If(!widens(from, e.T)) | (ChecksDomain | Unfoldable).If(constrained(e.T))
 }
 
 // OwnTraits implements Expr.

@@ -101,6 +101,7 @@ func (c domains) conditions(t *types.T) ([]expr.Expr, error) {
 		pc.Auth.MayExecute = c.planner.mayExecuteReplicated
 	}
 	pc.Auth.Skip |= bind.Privileges | bind.Policies
+	pc.NoInlining = true // the meaning of a function's body depends on the session, for example on its search path
 	bound := make([]expr.Expr, len(t.Domain.Checks))
 	for i, k := range t.Domain.Checks {
 		if k.Holds != nil {

@@ -9,12 +9,15 @@ import (
 
 // A user-defined cast may call any function. So a routine applies it to a variable or result by running SELECT $1::type.
 
-// castKey identifies the plan of a cast by its source and target types.
-type castKey struct{ from, to types.OID }
+// castKey identifies the plan of a cast by its source and target types, and by Host.PlanKey.
+type castKey struct {
+	from, to types.OID
+	plan     string
+}
 
 // castPlan returns the plan that converts its parameter from one type to another. The result has no type modifier.
 func (r *Runner) castPlan(from, to *types.T) (Plan, error) {
-	key := castKey{from.OID, to.OID}
+	key := castKey{from.OID, to.OID, r.host.PlanKey()}
 	if p := r.cached.casts[key]; p != nil && r.host.Fresh(p) {
 		return p, nil
 	}

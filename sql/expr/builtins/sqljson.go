@@ -25,8 +25,8 @@ func sqlJSONFunctions() []*expr.Function {
 		nullable(fnC("json_object", any_, nil, func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildObject(ec, c, a, 1, style(a)) })),
 		nullable(fnC("json_array", any_, nil, func(ec *ctx, c *expr.Call, a []datum) (datum, error) { return buildArray(ec, c, a, 1, style(a)) })),
 		nullable(fnC("json_exists", boolean, nil, queryJSON)),
-		nullable(fnC("json_value", any_, nil, queryJSON)),
-		nullable(fnC("json_query", any_, nil, queryJSON)),
+		unfoldable(nullable(fnC("json_value", any_, nil, queryJSON))),
+		unfoldable(nullable(fnC("json_query", any_, nil, queryJSON))),
 		nullable(setFn("json_table", record, nil, jsonTable)),
 	}
 }
@@ -155,4 +155,10 @@ func isJSON(ec *ctx, c *expr.Call, a []datum) (datum, error) {
 		return types.False, nil
 	}
 	return types.True, err
+}
+
+// unfoldable marks a function that converts its result like the input of a type, which may read settings or the time.
+func unfoldable(f *expr.Function) *expr.Function {
+	f.Calls |= expr.Unfoldable
+	return f
 }
