@@ -47,7 +47,7 @@ type ddl struct {
 
 func (d *ddl) session() *change.Session {
 	return &change.Session{Environment: d, Client: d, Databases: d, Journal: &d.state.Journal, Installing: d.state.Installing, RunScript: d.runScript,
-		PastTime: d.past.Timestamp, Emptied: d.emptied, Definition: d.definition, Memory: d.state.Memory.Pool}
+		PastTime: d.past.Timestamp, Emptied: d.emptied, Definition: d.definition, Memory: d.state.Memory.Pool, Login: d.state.LoginUserID}
 }
 
 // definition implements change.Session.Definition.

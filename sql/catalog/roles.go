@@ -157,6 +157,36 @@ func (rs Rights) groupsOf(role ID, through func(Membership) bool) []ID {
 	})
 }
 
+// HasLostRights reports whether a role, or one of the roles of which it was a member, has lost an attribute or a membership between two
+// catalogs.
+func HasLostRights(role ID, before, after *Snapshot) bool {
+	if r, ok := after.ByID(role).(*Role); ok && r.Superuser || !after.Changed(before) {
+		return false
+	}
+	groups := reachable(role, func(list []ID, id ID) []ID {
+		r, _ := before.ByID(id).(*Role)
+		return r.appendGroups(list, anyMembership)
+	})
+	return slices.ContainsFunc(groups, func(id ID) bool {
+		was, _ := before.ByID(id).(*Role)
+		is, _ := after.ByID(id).(*Role)
+		return was != nil && was != is && (is == nil || !is.covers(was))
+	})
+}
+
+// covers reports whether r has all attributes and memberships of an earlier version.
+func (r *Role) covers(was *Role) bool {
+	for _, old := range was.MemberOf {
+		if !slices.ContainsFunc(r.MemberOf, func(m Membership) bool {
+			return m.Role == old.Role && (m.Inherit || !old.Inherit) && (m.Set || !old.Set) && (m.Admin || !old.Admin)
+		}) {
+			return false
+		}
+	}
+	return (r.Superuser || !was.Superuser) && (r.CreateDB || !was.CreateDB) && (r.CreateRole || !was.CreateRole) &&
+		(r.Replication || !was.Replication) && (r.BypassRLS || !was.BypassRLS)
+}
+
 func anyMembership(Membership) bool { return true }
 func inherits(m Membership) bool    { return m.Inherit }
 

@@ -1,6 +1,7 @@
 package utility
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -39,6 +40,7 @@ func (u *Runner) lockNamed(st *ast.Lock, level change.Level, name catalog.Name, 
 	var tried catalog.Relation
 	var failure error
 	for range query.RetriesMax {
+		l := &relationLocker{u: u, st: st, level: level, views: map[catalog.ID]bool{}}
 		rel, err := u.State.Catalog().ResolveRelation(u.State.Ctx, name)
 		switch {
 		case err != nil:
@@ -46,9 +48,9 @@ func (u *Runner) lockNamed(st *ast.Lock, level change.Level, name catalog.Name, 
 		case !lockable(rel):
 			return notLockable(rel)
 		case tried != nil && rel.Head().ID == tried.Head().ID && rel.Head().Version == tried.Head().Version:
-			return failure
+			u.State.UseRole() // the session may have lost its role or its privilege during the wait
+			return cmp.Or(failure, l.authorize(rel, u.State.UserID))
 		}
-		l := &relationLocker{u: u, st: st, level: level, views: map[catalog.ID]bool{}}
 		if tried, failure = rel, l.lock(rel, only, u.State.UserID); failure != nil && sqlstate.CodeOf(failure) != sqlstate.UndefinedTable {
 			return failure
 		}
@@ -65,9 +67,8 @@ type relationLocker struct {
 	views map[catalog.ID]bool
 }
 
-// lock locks a table with its partitions, or a view and all relations that it reads. role must have a privilege that permits the lock.
-// For the relations that a view reads, role is the view's owner, or the current role if the view has security_invoker.
-func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) error {
+// authorize returns an error unless role has a privilege that permits the lock.
+func (l *relationLocker) authorize(rel catalog.Relation, role catalog.ID) error {
 	coll := l.u.State.Txn.Catalog
 	sufficient := privilegesToLock(l.st.Mode)
 	// The nodes use the tables of a bundled extension on behalf of all roles. A role that may write its own rows must not stop them.
@@ -76,6 +77,16 @@ func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) 
 	}
 	if have, _ := coll.Rights().Privileges(role, rel); have&sufficient == 0 {
 		return catalog.PermissionDenied(rel)
+	}
+	return nil
+}
+
+// lock locks a table with its partitions, or a view and all relations that it reads. role must have a privilege that permits the lock.
+// For the relations that a view reads, role is the view's owner, or the current role if the view has security_invoker.
+func (l *relationLocker) lock(rel catalog.Relation, only bool, role catalog.ID) error {
+	coll := l.u.State.Txn.Catalog
+	if err := l.authorize(rel, role); err != nil {
+		return err
 	}
 	switch r := rel.(type) {
 	case *catalog.Table:

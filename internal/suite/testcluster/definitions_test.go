@@ -639,6 +639,27 @@ func TestEarlyFunctionsSeeCommits(t *testing.T) {
 	}
 }
 
+// TestSchemaChangeLosesRights takes a right away while a schema change waits for its lock.
+func TestSchemaChangeLosesRights(t *testing.T) {
+	for _, way := range []struct{ before, revoke string }{
+		{"SELECT", revoke}, {"SET SESSION AUTHORIZATION eve; SET ROLE readers", revoke},
+		{"RESET ROLE; ALTER ROLE eve SUPERUSER; " + revoke + "; SET ROLE eve", "ALTER ROLE eve NOSUPERUSER"},
+	} {
+		for _, text := range []string{
+			"TRUNCATE secret", "DROP TABLE secret", "ALTER TABLE secret ADD n int", "ALTER TABLE secret DISABLE ROW LEVEL SECURITY",
+			"CREATE INDEX ON secret (v)", "GRANT ALL ON secret TO eve", "BEGIN; LOCK secret",
+		} {
+			steps := []step{
+				{"holder", "ALTER TABLE secret OWNER TO readers; GRANT CREATE ON SCHEMA public TO readers"}, {"eve", way.before},
+				{"holder", "BEGIN; LOCK secret"}, {"eve", text}, {"other", way.revoke}, {"holder", "COMMIT"},
+			}
+			t.Run(way.before+"/"+text, func(t *testing.T) {
+				Simulate(t, func(t *testing.T) { require.Regexp(t, "42501|40001", tell(t, 2, "read committed", steps)) })
+			})
+		}
+	}
+}
+
 // TestMissingNameBeginsNoSnapshot looks up names that do not exist before the first query of a block. That query must see all commits so far.
 func TestMissingNameBeginsNoSnapshot(t *testing.T) {
 	for _, early := range []string{"LOCK secret", "LOCK public.secret", "SAVEPOINT s", "SAVEPOINT s; SET LOCAL ROLE pg_read_all_data"} {

@@ -169,6 +169,8 @@ type Session struct {
 	Environment
 	Client
 	Databases
+	// Login is the role that has logged in. It is 0 in the background.
+	Login catalog.ID
 	// Memory is the session's share, within which its jobs run. It is nil in the background.
 	Memory *memory.Pool
 	// Journal records truncations for replication slots. It is nil in the background.

@@ -79,13 +79,20 @@ func (a *Attempt) noteDependent(d catalog.Descriptor) {
 	}
 }
 
-// Recheck returns an error if the statement cannot continue, because another transaction has changed an object on which it relies. x has just
+// Recheck returns an error if the statement cannot continue, because another transaction has changed an object or a role on which it relies. x has just
 // locked the object, and the node's catalog is at least as new as this lock.
 func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
 	if a.start == nil || invariant.Mutated(invariant.SkipRecheck) {
 		return nil
 	}
-	was, is := a.start.ByID(id), x.Node.Config.Source.Snapshot().ByID(id)
+	// The whole statement must restart, because it may even have lost the role that it has set.
+	present := x.Node.Config.Source.Snapshot()
+	for _, role := range []catalog.ID{x.Session.Login, x.Session.SessionUserID(), x.Session.UserID()} {
+		if catalog.HasLostRights(role, a.start, present) {
+			return errConflict(x.Catalog.Txn())
+		}
+	}
+	was, is := a.start.ByID(id), present.ByID(id)
 	version, depends := a.dependents[id]
 	mayBeFree := depends && is != nil && is.Head().Version > version // it may no longer depend on the target
 	changed := (a.named[id] || a.authorized[id]) && was != nil && (is == nil || is.Head().Version != was.Head().Version)
