@@ -126,7 +126,7 @@ const (
 	OpResolveIntent
 	// OpUnlock releases the transaction's in-memory locks from Key to EndKey (exclusive), or on Key alone. If UnlockFrom is
 	// positive, it releases only locks with a sequence number of at least UnlockFrom (ROLLBACK TO SAVEPOINT). Commit says that
-	// the transaction has committed.
+	// the work under the locks has taken effect, usually because the transaction has committed.
 	OpUnlock
 	// OpGC removes versions that are no longer needed. Only kv/store sends it, and only to its own replica. So it never crosses the
 	// network, and its encoding can change without regard for nodes that run an older release.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
 	"github.com/spanlite/spanlite/sql/exec/write"
@@ -38,6 +39,7 @@ type ddl struct {
 	prepared  *preparedStatements
 	portals   *portals
 	definer   system.Definer
+	advisory  *advisory.Locks
 
 	// Each statement has a copy with the following fields. arguments are the parameters and variables that the query of CREATE TABLE AS
 	// can use. filled is the number of rows that it has inserted, or nil.
@@ -397,8 +399,14 @@ func (d *ddl) SessionUserID() catalog.ID { return d.state.SessionUserID }
 // Alone is for change.Session.
 func (d *ddl) Alone() bool { return d.state.Txn.Block == session.BlockNone }
 
-// BeforeSeparateCommit is for change.Session.
-func (d *ddl) BeforeSeparateCommit() { d.recorder.AuditRunning() }
+// BeforeSeparateCommit is for change.Session. Tools for migrations rely on an advisory lock, so it verifies these locks.
+func (d *ddl) BeforeSeparateCommit() error {
+	if _, err := d.advisory.Verify(d.state.Ctx); err != nil {
+		return err
+	}
+	d.recorder.AuditRunning()
+	return nil
+}
 
 // RunAlone is for change.Session.
 func (d *ddl) RunAlone() bool { return d.state.Txn.RunAlone() }

@@ -135,7 +135,7 @@ func (srv *Server) assemble(state *session.State) *Session {
 	s.retrier = &retrier{state: state, recorder: s.recorder, advisory: s.advisory, files: s.files, notifications: s.notifications, block: s.block}
 	s.ddl = &ddl{
 		srv: srv, state: state, recorder: s.recorder, variables: s.variables, planner: s.planner, executor: s.executor, past: s.past,
-		routines: s.routines, prepared: s.prepared, portals: s.portals, definer: s.host.Definer(),
+		routines: s.routines, prepared: s.prepared, portals: s.portals, definer: s.host.Definer(), advisory: s.advisory,
 	}
 	s.utilities = &utility.Runner{
 		Config: srv.utilities, State: state, Recorder: s.recorder, Planner: s.planner, Executor: s.executor, Past: s.past, DDL: s.ddl.session(),

@@ -113,7 +113,9 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 // Unlock releases locks before the end of the transaction, which must not have written the keys. If a leaseholder does not
 // answer, Unlock returns an error, and the locks are released in the background. The transaction must then not lock these keys
 // again. The leaseholders remember the locks like those of a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory).
-func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
+//
+// If keep is not 0, a key keeps the weaker lock that it had at this sequence number. After an error, it may then keep the stronger one too.
+func (t *Txn) Unlock(ctx context.Context, ks []keys.Key, keep uint32) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
@@ -124,8 +126,15 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 		spans[i].Start = key
 	}
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
-		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] })
+		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] && (keep == 0 || l.Seq > keep) })
 	})
+	if keep != 0 {
+		b := t.extraBatch(len(ks))
+		for i, key := range ks {
+			b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: key, UnlockFrom: keep + 1, Commit: true}
+		}
+		return t.db.cfg.Sender.Send(ctx, b)
+	}
 	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, false)
 	if err != nil {
 		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans})
@@ -159,9 +168,9 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 	return t.db.cfg.Sender.Send(ctx, b)
 }
 
-// UnlockKeysSince releases those locks on the keys ks that the transaction has taken after the sequence number seq. If a key had a weaker
+// unlockKeysSince releases those locks on the keys ks that the transaction has taken after the sequence number seq. If a key had a weaker
 // lock before seq, it keeps that lock. The transaction must be open, and must not have written these keys after seq.
-func (t *Txn) UnlockKeysSince(ctx context.Context, ks [][]byte, seq uint32) error {
+func (t *Txn) unlockKeysSince(ctx context.Context, ks [][]byte, seq uint32) error {
 	if len(ks) == 0 || t.meta.Seq == seq {
 		return nil
 	}

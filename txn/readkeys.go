@@ -107,7 +107,7 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 			}
 		}
 	}
-	if err := t.UnlockKeysSince(ctx, absent, before); err != nil || !ended || lock.Wait == kv.WaitSkipLocked {
+	if err := t.unlockKeysSince(ctx, absent, before); err != nil || !ended || lock.Wait == kv.WaitSkipLocked {
 		return err
 	}
 	return r.followRows(ctx, reads)
@@ -457,7 +457,7 @@ func (r *reading) awaitPresent(ctx context.Context, reads []Read, before uint32,
 		for i := range reads {
 			ks[i] = reads[i].Key
 		}
-		if err := r.t.UnlockKeysSince(ctx, ks, before); err != nil {
+		if err := r.t.unlockKeysSince(ctx, ks, before); err != nil {
 			return err
 		}
 	}

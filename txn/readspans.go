@@ -385,7 +385,7 @@ func (r *reading) lockRowsOfSnapshot(ctx context.Context, p *Page, op *kv.Op, ha
 	for key := range surplus {
 		ks = append(ks, []byte(key))
 	}
-	return t.UnlockKeysSince(ctx, ks, seq)
+	return t.unlockKeysSince(ctx, ks, seq)
 }
 
 // takeRows appends the rows that the ranges have returned to the page, merged with the transaction's buffered writes.

@@ -121,6 +121,8 @@ const (
 	SkipCatalogLease Mutation = "skip-catalog-lease"
 	// TrustAdvisoryLocks lets a transaction commit without verifying the advisory locks of its session.
 	TrustAdvisoryLocks Mutation = "trust-advisory-locks"
+	// ReviveLocks lets a new leaseholder restore the locks that an earlier one has lost or taken away.
+	ReviveLocks Mutation = "revive-locks"
 	// DropUnmatchedRows is a deliberate bug: the planner turns an outer join into an inner join under an IS NULL filter. That is valid only
 	// under IS NOT NULL.
 	DropUnmatchedRows Mutation = "drop-unmatched-rows"

@@ -458,6 +458,19 @@ func (r *Replica) handOver(ctx context.Context, term raftgroup.Term) error {
 	return r.run(ctx, p, &command{kind: cmdHandover, trigger: locks}, term, nil, nil)
 }
 
+// AnnounceLostLocks tells the other replicas that the leaseholder may take away locks whose guarantee has ended before ts. Call it before taking
+// a lock from a holder that may be alive. Otherwise only this node would know of the loss, and after its crash the next leaseholder would give
+// the lock back (I13).
+func (r *Replica) AnnounceLostLocks(ctx context.Context, ts hlc.Timestamp) error {
+	l, held := r.lease(r.cfg.Clock.Now(), 0)
+	if !held {
+		return r.notLeaseholder(l)
+	}
+	p := &pending{}
+	p.proposal.Owner = p
+	return r.run(ctx, p, &command{kind: cmdLostLocks, trigger: binary.LittleEndian.AppendUint64(nil, uint64(ts))}, l.Term, nil, nil)
+}
+
 // SetGCThreshold raises the timestamp at or below which reads are refused. The garbage collection queue calls it before it
 // removes versions with OpGC.
 func (r *Replica) SetGCThreshold(ctx context.Context, ts hlc.Timestamp) error {

@@ -43,6 +43,7 @@ import (
 //	threshold  GC threshold (8)
 //	checksum   id (8)
 //	handover   the locks of the leaseholder, for the next leaseholder
+//	lost locks the time up to which the leaseholder may have taken locks away (8)
 //
 // The floor in these commands is the leaseholder's clock reading when it built the command. All reads that the leaseholder has served are
 // below this timestamp. So the timestamp cache of the next leaseholder treats all these keys as read at the floor.
@@ -63,6 +64,7 @@ const (
 	cmdThreshold
 	cmdChecksum
 	cmdHandover
+	cmdLostLocks
 	cmdEnd // number of kinds
 )
 
@@ -70,7 +72,7 @@ func (k commandKind) String() string {
 	if k == 0 || k >= cmdEnd {
 		return fmt.Sprintf("kind %d", uint8(k))
 	}
-	return [...]string{"write", "split", "merge", "members", "freeze", "unfreeze", "threshold", "checksum", "handover"}[k-1]
+	return [...]string{"write", "split", "merge", "members", "freeze", "unfreeze", "threshold", "checksum", "handover", "lost locks"}[k-1]
 }
 
 // command is a decoded log entry. trigger and writes alias the entry.

@@ -313,6 +313,15 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 		a.r.mu.handover, a.r.mu.handoverTerm = append([]byte(nil), c.trigger...), c.term
 		a.r.mu.Unlock()
 		return nil
+	case cmdLostLocks:
+		ts, err := decodeNumber[hlc.Timestamp](c.trigger)
+		if err != nil {
+			return err
+		}
+		a.r.mu.Lock()
+		a.r.mu.termBegan, a.r.mu.handover = max(a.r.mu.termBegan, ts), nil // an earlier handover may list these locks
+		a.r.mu.Unlock()
+		return a.commit()
 	}
 	return fmt.Errorf("no trigger for command %s", c.kind)
 }

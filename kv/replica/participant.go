@@ -50,8 +50,8 @@ type Evaluator interface {
 // LockKeeper manages the lock table, which holds the range's row locks in the leaseholder's memory. The goroutine that applies Raft entries
 // calls its methods, so they must not block.
 type LockKeeper interface {
-	// LeaseStarted tells the participant that this replica has the lease from the timestamp start on. The previous lease began at or before
-	// prevStart. The parameter locks holds the row locks that the previous leaseholder has exported. If it is nil, the lock table starts
+	// LeaseStarted tells the participant that this replica has the lease from the timestamp start on. A lock whose guarantee has ended after
+	// prevStart has lasted until the end of the previous lease. The parameter locks holds the row locks that the previous leaseholder has exported. If it is nil, the lock table starts
 	// empty.
 	LeaseStarted(start, prevStart hlc.Timestamp, locks []byte)
 	// LeaseEnded drops all locks. Waiting requests fail with err.

@@ -98,7 +98,8 @@ type Replica struct {
 		//
 		// A new leaseholder uses the start times of the Raft terms to tell which transactions may have lost row locks. These locks exist
 		// only in memory, and the previous leaseholder can hand over only the locks that it had itself. So a transaction that began before
-		// the previous leaseholder's term may have lost locks in an earlier failover.
+		// the previous leaseholder's term may have lost locks in an earlier failover. A merge and AnnounceLostLocks raise termBegan for the same
+		// purpose.
 		termBegan, termBefore hlc.Timestamp
 		lastTerm              raftgroup.Term
 		// lost lists the proposed commands whose outcome is unknown, and whose proposers have stopped waiting. Each keeps its latches until

@@ -21,7 +21,9 @@ var Functions = map[string]Function{
 	"pg_advisory_unlock(int4, int4) (int8) volatile returns bool":               unlock(exclusive),
 	"pg_advisory_unlock_shared(int4, int4) (int8) volatile returns bool":        unlock(shared),
 	"pg_advisory_unlock_all() volatile returns void": func(ls *Locks, _ *expr.EvalContext, _ []types.Datum) (types.Datum, error) {
-		ls.state.Effects.Irrevocably()
+		if err := ls.beforeUnlock(); err != nil {
+			return types.Null, err
+		}
 		ls.UnlockAll()
 		return types.NewString(""), nil
 	},
@@ -53,7 +55,20 @@ func acquire(mode int, forTxn, try bool) Function {
 
 func unlock(mode int) Function {
 	return func(ls *Locks, _ *expr.EvalContext, args []types.Datum) (types.Datum, error) {
-		ls.state.Effects.Irrevocably()
+		if err := ls.beforeUnlock(); err != nil {
+			return types.Null, err
+		}
 		return types.NewBool(ls.unlock(keyOf(args), mode)), nil
 	}
+}
+
+// beforeUnlock verifies the locks if the transaction has written under them, because its commit can no longer do so.
+func (ls *Locks) beforeUnlock() error {
+	if t := ls.state.Txn.KV; t != nil && t.HasWrites() {
+		if _, err := ls.Verify(ls.state.Ctx); err != nil {
+			return err
+		}
+	}
+	ls.state.Effects.Irrevocably()
+	return nil
 }

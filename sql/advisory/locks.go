@@ -248,7 +248,7 @@ func (ls *Locks) free() {
 	for i := len(ls.holders) - 1; i >= 0; i-- {
 		h := ls.holders[i]
 		// Even the last locks need Unlock. After a rollback, the leaseholder would not remember that this session has had them.
-		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
+		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped, 0) != nil && i == len(ls.holders)-1 {
 			ls.open = false
 		}
 		if h.dropped = nil; h.locks == 0 {
@@ -352,7 +352,7 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 		}
 		marker := catalog.PreparedMarker(string(gid), id)
 		ended, err := obtain(ctx, t, marker, kv.LockKeyShare, try)
-		_ = t.Unlock(ctx, []keys.Key{marker}) // if this fails, the marker stays locked until t ends
+		_ = t.Unlock(ctx, []keys.Key{marker}, 0) // if this fails, the marker stays locked until t ends
 		if !ended {
 			return 0, false, err
 		}
@@ -360,7 +360,7 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 	if !counted {
 		return 0, true, nil
 	}
-	token, _, err = ls.state.Node.DB.Increment(ctx, counter, 1, 0, false)
+	token, err = ls.nextToken(ctx, key)
 	return token, err == nil, err
 }
 
@@ -390,11 +390,20 @@ func (ls *Locks) token(ctx context.Context, key lockID) (int64, error) {
 	if held == nil {
 		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "you don't own a lock of type ExclusiveLock")
 	}
-	if held.token != 0 {
-		return held.token, nil
+	if held.token == 0 {
+		var err error
+		if held.token, err = ls.nextToken(ctx, key); err != nil {
+			return 0, err
+		}
 	}
-	// A session that has lost the lock must not get a token above that of the new holder. The first check spares that holder's token in most
-	// cases. The second one is necessary, because the lock can be lost in between.
+	return held.token, nil
+}
+
+// nextToken increments the counter of a key that the session has locked.
+//
+// A session that has lost the lock must not get a token above that of the new holder. The first check spares that holder's token in most cases.
+// The second one is necessary, because the lock can be lost in between.
+func (ls *Locks) nextToken(ctx context.Context, key lockID) (int64, error) {
 	if _, err := ls.Verify(ctx); err != nil {
 		return 0, err
 	}
@@ -405,7 +414,6 @@ func (ls *Locks) token(ctx context.Context, key lockID) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	held.token = token
 	return token, nil
 }
 
@@ -505,6 +513,6 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 		held.holder.locks--
 		held.holder.dropped = append(held.holder.dropped, key.encode(ls.state.Database))
 	} else if held.sharedAt != 0 && held.holder.txn.Open() {
-		_ = held.holder.txn.UnlockKeysSince(ls.state.Ctx, [][]byte{key.encode(ls.state.Database)}, held.sharedAt) // otherwise it stays exclusive
+		_ = held.holder.txn.Unlock(ls.state.Ctx, []keys.Key{key.encode(ls.state.Database)}, held.sharedAt) // otherwise it stays exclusive
 	}
 }

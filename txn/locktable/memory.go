@@ -179,6 +179,23 @@ func (t *Table) Guarantee(id kv.TxnID, until hlc.Timestamp) {
 	}
 }
 
+// Remember adds the locks of a transaction in span to the list of released locks. Call it before weakening locks that others may have relied on.
+func (t *Table) Remember(id kv.TxnID, span keys.Span, now hlc.Timestamp) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if x := t.mu.txns[id]; x != nil {
+		t.eachLockLocked(x, span, func(key keys.Key, h holder) { t.rememberLocked(key, &h, now) })
+	}
+}
+
+// Expired reports whether ReleaseExpired would release the locks of a transaction.
+func (t *Table) Expired(id kv.TxnID, now hlc.Timestamp) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	x := t.mu.txns[id]
+	return x != nil && x.guaranteed < now
+}
+
 // ReleaseExpired releases all locks of a transaction whose gateway seems to be dead. The gateway may in fact be alive, and was promised
 // that the locks last until a certain time (Table.Guarantee). So ReleaseExpired does nothing before that time. A later commit must verify
 // its locks, and then learns that they were released (Table.Verify).

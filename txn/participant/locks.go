@@ -2,6 +2,7 @@ package participant
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"time"
 
@@ -67,9 +68,14 @@ func (p *Participant) importLocks(locks []locktable.Lock) {
 // The gateway may still be alive. Each lock came with a promise that it lasts until a certain time, and the transaction may commit before
 // that time without asking again. So the locks stay until the promise has expired. releaseSilent also records the locked keys in the
 // timestamp cache as read now. So if the transaction has committed after all, the next writers of these keys get later timestamps.
-func (p *Participant) releaseSilent(id kv.TxnID) {
+//
+// The other replicas must learn of the release first. If that fails, the locks stay, and the waiting request tries again.
+func (p *Participant) releaseSilent(ctx context.Context, id kv.TxnID) {
 	now := p.r.Clock().Now()
-	p.noteHeld(id, everything, now)
+	if !p.locks.Expired(id, now) || !invariant.Mutated(invariant.ReviveLocks) && p.r.AnnounceLostLocks(ctx, now) != nil {
+		return
+	}
+	p.noteHeld(id, everything, p.r.Clock().Now())
 	p.locks.ReleaseExpired(id, now)
 }
 
@@ -252,6 +258,9 @@ func (p *Participant) noteHeld(id kv.TxnID, span keys.Span, ts hlc.Timestamp) {
 func (p *Participant) unlock(t *kv.TxnMeta, o *kv.Op) {
 	id, span := t.ID, o.Span()
 	switch {
+	case o.Commit && o.UnlockFrom != 0:
+		p.locks.Remember(id, span, p.r.Clock().Peek())
+		p.locks.ReleaseSince(t, span, o.UnlockFrom)
 	case o.Commit:
 		p.heldUntilCommit(t, span)
 		p.locks.ReleaseUnwritten(id, span, p.r.Clock().Peek())

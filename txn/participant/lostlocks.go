@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/txn/locktable"
@@ -28,7 +29,10 @@ func (s *lockSearch) end() { s.once.Do(func() { close(s.over) }) }
 
 // findLocks asks the gateways which locks their transactions had in this range, and adds the answers to the lock table. It is called when a
 // lease begins without the locks of the previous leaseholder. It does not wait for the answers.
-func (p *Participant) findLocks() {
+//
+// A gateway also reports locks that it has lost long ago, and that others have held since. So findLocks accepts a lock only if its guarantee
+// has ended after forgotten. No leaseholder has lost or taken away a lock between that time and the end of the previous lease.
+func (p *Participant) findLocks(forgotten hlc.Timestamp) {
 	d := p.r.Desc()
 	if p.cfg.FindLocks == nil || len(d.Replicas) < 2 || invariant.Mutated(invariant.ForgetLocks) {
 		return
@@ -37,7 +41,9 @@ func (p *Participant) findLocks() {
 	p.search.Store(s)
 	p.cfg.FindLocks(keys.Span{Start: d.Start, End: d.End}, func(found []locktable.Lock) {
 		if p.search.Load() == s {
-			p.importLocks(slices.DeleteFunc(found, func(l locktable.Lock) bool { return p.checkAlive(&l.Txn) != nil }))
+			p.importLocks(slices.DeleteFunc(found, func(l locktable.Lock) bool {
+				return l.Since <= forgotten && !invariant.Mutated(invariant.ReviveLocks) || p.checkAlive(&l.Txn) != nil
+			}))
 			p.search.CompareAndSwap(s, nil)
 		}
 		s.end()

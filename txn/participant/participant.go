@@ -133,7 +133,7 @@ func (p *Participant) LeaseStarted(start, before hlc.Timestamp, handover []byte)
 	p.locks.Open(start, before)
 	p.r.Doubts().Reset(p.loadKept())
 	if handover == nil {
-		p.findLocks()
+		p.findLocks(before)
 		return
 	}
 	locks, memory, err := decodeLocks(handover)

@@ -39,7 +39,7 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 		case state == CoordinatorEnded:
 			p.releaseEnded(b.Txn.ID)
 		case state == CoordinatorSilent:
-			p.releaseSilent(b.Txn.ID)
+			p.releaseSilent(ctx, b.Txn.ID)
 		}
 	}
 	if p.cfg.Sender == nil || len(b.Txn.Anchor) == 0 {

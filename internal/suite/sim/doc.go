@@ -31,7 +31,7 @@
 //
 //	                           or of one (TestPrivileges, TestTurns)
 //	                           privileges no node accepts a privilege after its REVOKE
-//	                           turns      counters under advisory locks lose no update
+//	                           turns      counters under advisory locks or guard rows lose no update
 //
 // Meanwhile, the replicas of all ranges are watched (redundancy). No change may reduce the replicas of a range below the number
 // that it should have.

@@ -166,11 +166,14 @@ func TestClocks(t *testing.T) {
 	})
 }
 
-// TestTurns lets nodes fail while their clients hold advisory locks.
+// TestTurns lets nodes fail while their clients hold locks that guard other rows.
 func TestTurns(t *testing.T) {
 	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
 		cfg := randomConfig(seed)
-		cfg.Turns, cfg.Clients, cfg.Previous = true, 12, false
+		cfg.Turns, cfg.Clients, cfg.Previous = true, 20, false
+		if seed%2 == 0 {
+			cfg.Faults = []Fault{Isolate, Pause, Pause, Crash, Crash, OneWay, MoveLease}
+		}
 		check(t, cfg)
 	})
 }

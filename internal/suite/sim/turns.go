@@ -11,31 +11,34 @@ import (
 )
 
 const (
-	// turnLocks is the number of advisory locks. Each guards one counter.
-	turnLocks = 4
-	// turnMax is the longest time for which a client holds a lock. It exceeds the guarantee of a lock, and most fail-overs.
-	turnMax = 4 * time.Second
+	// turnCounters is the number of counters. Advisory locks guard the even ones, and rows of another table the odd ones.
+	turnCounters = 8
+	// turnMax is the longest time for which a client holds a lock. It exceeds the guarantee of a lock, and can span two fail-overs.
+	turnMax = 8 * time.Second
 )
 
 // turnForms are the ways to hold the lock %[1]d: the statements before the read of its counter, and after the write.
-var turnForms = []struct{ before, after string }{
+var turnForms = [2][]struct{ before, after string }{{
 	{"BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(%[1]d)", "COMMIT"},
 	{"BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(%[1]d), pg_advisory_xact_lock_shared(-1)", "COMMIT"},
 	{"SELECT pg_advisory_lock(%[1]d)", ""},
 	{"SELECT pg_advisory_lock_shared(-1), pg_advisory_lock(%[1]d)", ""},
-}
+}, {
+	{"BEGIN ISOLATION LEVEL READ COMMITTED; SELECT FROM guards WHERE id = %[1]d FOR UPDATE", "COMMIT"},
+	{"BEGIN ISOLATION LEVEL READ COMMITTED; SELECT FROM guards WHERE id = %[1]d FOR NO KEY UPDATE", "COMMIT"},
+}}
 
-// turns is a workload in which only advisory locks protect some counters. A client reads a counter, waits, and writes the next value. No value
+// turns is a workload in which only locks on other keys protect some counters. A client reads a counter, waits, and writes the next value. No value
 // may be committed twice.
 type turns struct {
 	committed sync.Map // the keys are the pairs of a lock and a value
 }
 
-func (*turns) tables() (string, int) { return "turns", turnLocks }
+func (*turns) tables() (string, int) { return "turns", turnCounters }
 
 func (*turns) setup(s *testcluster.Session) error {
 	_, err := s.Exec(context.Background(), fmt.Sprintf(`CREATE TABLE turns (id int PRIMARY KEY, n int);
-		INSERT INTO turns SELECT generate_series(0, %d), 0`, turnLocks-1))
+		INSERT INTO turns SELECT generate_series(0, %d), 0; CREATE TABLE guards (id int PRIMARY KEY); INSERT INTO guards SELECT id FROM turns`, turnCounters-1))
 	return err
 }
 
@@ -45,7 +48,8 @@ func (w *turns) step(cl *client) {
 			cl.s.Close(cl.ctx)
 		}
 	}()
-	id, form := cl.rng.IntN(turnLocks), oneOf(cl.rng, turnForms...)
+	id := cl.rng.IntN(turnCounters)
+	form := oneOf(cl.rng, turnForms[id%2]...)
 	if _, err := cl.s.Exec(cl.ctx, fmt.Sprintf(form.before, id)); err != nil {
 		return
 	}

@@ -1,18 +1,20 @@
 package testcluster
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/internal/suite/soak"
 	"github.com/spanlite/spanlite/server"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
 // TestLostAdvisoryLock lets a session lose its lock, and another one use and release it. The first session must not continue as its holder.
 func TestLostAdvisoryLock(t *testing.T) {
-	const turn = "SELECT pg_advisory_xact_lock(1); UPDATE t SET n = n + 1"
+	const turn = "SELECT pg_advisory_lock_shared(1), pg_advisory_lock(1); UPDATE t SET n = n + 1; SELECT pg_advisory_unlock_all()"
 	// Each fault runs turn while the session on node 2 has the lock.
 	faults := map[string]func(*testing.T, *cluster.Cluster){
 		"cut off": func(t *testing.T, c *cluster.Cluster) {
@@ -37,6 +39,9 @@ func TestLostAdvisoryLock(t *testing.T) {
 			{"SELECT pg_advisory_lock(1)", "UPDATE t SET n = 100 WHERE id = 1", "57P01"},
 			{"SELECT pg_advisory_lock(1)", "SELECT pg_advisory_lock_token(1)", "57P01"},
 			{"SELECT pg_advisory_lock(1)", "", "57P01"},
+			{"SELECT pg_advisory_lock_shared(1)", "UPDATE t SET n = 100", "57P01"},
+			{"SELECT pg_advisory_lock(1)", "UPDATE t SET n = 100; SELECT pg_advisory_unlock(1)", "57P01"},
+			{"SELECT pg_advisory_lock(1)", "CREATE INDEX CONCURRENTLY ON t (n)", "57P01"},
 		} {
 			t.Run(name+"/"+tc.before+"; "+tc.after, func(t *testing.T) {
 				Simulate(t, func(t *testing.T) {
@@ -52,6 +57,52 @@ func TestLostAdvisoryLock(t *testing.T) {
 					_, err := s.Exec(t.Context(), tc.after)
 					require.Equal(t, tc.want, SQLState(err), "%v", err)
 					require.Equal(t, [][]string{{"1"}}, exec(t, connect(t, c, 1), "SELECT n FROM t"))
+				})
+			})
+		}
+	}
+}
+
+// TestLostLockStaysLost lets a session on a gateway lose its lock to another one, and then kills the leaseholder that knew of this. The next
+// leaseholder must not give the lock back.
+func TestLostLockStaysLost(t *testing.T) { soak.Rounds(t, 1, testLostLockStaysLost) }
+
+func testLostLockStaysLost(t *testing.T, seed uint64) {
+	data := []string{cluster.HostName(1), cluster.HostName(2), cluster.HostName(3)}
+	for _, lock := range []string{"SELECT pg_advisory_xact_lock(1)", "SELECT FROM guard FOR UPDATE"} {
+		for _, byFailover := range []bool{false, true} {
+			t.Run(fmt.Sprint(lock, "/", byFailover), func(t *testing.T) {
+				Simulate(t, func(t *testing.T) {
+					c, s := withGatewayNode(t, cluster.Options{Seed: seed})
+					other := connect(t, c, 2)
+					exec(t, other, "CREATE TABLE guard AS SELECT 1; CREATE TABLE t AS SELECT 0 AS n")
+					replicated(t, c, 2)
+					moveLeases := func(to int) {
+						ranges, err := Ranges(t.Context(), c, 2)
+						require.NoError(t, err)
+						for _, r := range ranges {
+							moveLease(t, c, uint64(r.Range), to)
+						}
+					}
+					moveLeases(3)
+					time.Sleep(time.Second)
+					exec(t, s, "BEGIN; "+lock)
+					c.Net.Partition([]string{cluster.HostName(gatewayNode)}, data)
+					if byFailover {
+						c.Kill(3)
+					}
+					exec(t, other, "BEGIN; "+lock+"; UPDATE t SET n = 1; COMMIT")
+					if byFailover {
+						require.NoError(t, c.Restart(t.Context(), 3))
+						c.Net.Heal()
+						time.Sleep(3 * time.Second)
+						moveLeases(3)
+					}
+					c.Kill(3)
+					c.Net.Heal()
+					time.Sleep(3 * time.Second)
+					_, err := s.Exec(t.Context(), "UPDATE t SET n = 100; COMMIT")
+					require.Equal(t, "40001", SQLState(err), "%v", err)
 				})
 			})
 		}

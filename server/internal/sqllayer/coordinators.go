@@ -15,8 +15,8 @@ import (
 )
 
 // advisoryPatience is how long a node may send no heartbeats before other nodes release the advisory locks of its sessions. Row locks are
-// released sooner. If the silent node is still alive, its transactions notice at their commit whether the loss of a row lock did harm.
-// There is no such check for an advisory lock, so two sessions could both believe that they hold it.
+// released sooner, because their loss only restarts a transaction. The loss of an advisory lock can end a session, whose client may also rely on
+// the lock outside of the database.
 const advisoryPatience = 5 * time.Second
 
 // gatewayTimeout limits the time to ask a gateway about one of its transactions.

@@ -222,7 +222,8 @@ type Client interface {
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
 	Alone() bool
 	// BeforeSeparateCommit is called before the statement commits a part of its work. That part stays if the statement fails later.
-	BeforeSeparateCommit()
+	// An error prevents the commit.
+	BeforeSeparateCommit() error
 	// RunAlone is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
 	// so, the transaction ends with the statement.
 	RunAlone() bool
@@ -313,7 +314,7 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 			return err
 		}
 		if coll.HasChanges() {
-			s.BeforeSeparateCommit()
+			return s.BeforeSeparateCommit()
 		}
 		return nil
 	})
