@@ -73,6 +73,7 @@ var checkers = []checker{
 	{"snapshots", suite + "testcluster", "TestCurrentSnapshot", 1},
 	{"check-cluster", suite + "testcluster", "TestCheckCluster", 2},
 	{"gateway", suite + "testcluster", "TestGatewayNodeSurvivesOthers", 1},
+	{"lost-locks", suite + "testcluster", "TestLostLockStaysLost", 1},
 
 	{"model-executor", "sql/exec", "TestRandomQueries", 1},
 	{"model-catalog", "sql/catalog", "TestCollectionAgainstModel", 1},
