@@ -152,16 +152,17 @@ func (p *Participant) pushAll(ctx context.Context, req *replica.Request, st *req
 	return slices.Contains(passes, true), errors.Join(errs...)
 }
 
-// coordinator finds out whether the gateway of the transaction t still runs it. If a request of t is waiting on this node, the answer is
-// yes. Otherwise it asks the gateway, through Config.Coordinator.
+// coordinator asks the gateway of the transaction t whether it still runs it. A request of t that waits on this node is only a weak sign of
+// life, because the requests of a paused gateway stay until its connection times out. So it counts only if there is no other answer.
 func (p *Participant) coordinator(t *kv.TxnMeta, lock keys.Key) CoordinatorState {
-	if p.cfg.Graph.Waiting(t.ID) {
-		return CoordinatorAlive // one of its requests is waiting here
-	}
+	state := CoordinatorUnknown
 	if f := p.cfg.Coordinator; f != nil {
-		return f(t, lock)
+		state = f(t, lock)
 	}
-	return CoordinatorUnknown
+	if state == CoordinatorUnknown && p.cfg.Graph.Waiting(t.ID) {
+		return CoordinatorAlive
+	}
+	return state
 }
 
 // pusher returns a copy of the metadata of the request's transaction, to send with a push. A copy is needed because the reply to the push

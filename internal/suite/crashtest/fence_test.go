@@ -56,6 +56,10 @@ func TestPausedLockHolder(t *testing.T) {
 	_, err = holder.Exec(ctx, "COMMIT")
 	var refused *pgconn.PgError
 	require.ErrorAs(t, err, &refused)
+	// The commit checks the fence, unless the session has just found the loss itself.
+	require.Contains(t, []string{"55000", "57P01"}, refused.Code)
+	_, err = connect(c.nodes[2]).Exec(ctx, fmt.Sprintf("SET spanlite.fence = '42:%d'; INSERT INTO work VALUES (1, 'helper')", first), pgx.QueryExecModeSimpleProtocol)
+	require.ErrorAs(t, err, &refused)
 	require.Equal(t, "55000", refused.Code)
 	require.Contains(t, refused.Message, "fencing token")
 	exec(heir, "INSERT INTO work VALUES (1, 'heir')")
@@ -138,4 +142,38 @@ func TestStoppedWriter(t *testing.T) {
 		require.NoError(t, conn.QueryRow(ctx, "SELECT count(n) FROM t WHERE n > 0").Scan(&entries))
 		require.Equal(t, rows, entries, "index i%d", i)
 	}
+}
+
+// TestPausedWaiter pauses the gateway of a transaction that holds one lock and waits for another. Its request stays in the queue until the
+// connection times out, and must not make the transaction seem alive.
+func TestPausedWaiter(t *testing.T) {
+	c := newCluster(t, 3)
+	c.awaitReplicas(c.nodes[0], 3, "", time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	connect := func(p *process, sql string) *pgx.Conn {
+		conn, err := pgx.Connect(ctx, p.url())
+		require.NoError(t, err)
+		t.Cleanup(func() { closeConn(conn) })
+		_, err = conn.Exec(ctx, sql)
+		require.NoError(t, err, sql)
+		return conn
+	}
+	heir := connect(c.nodes[0], "CREATE TABLE work (id int PRIMARY KEY); INSERT INTO work VALUES (1), (2)")
+	c.giveLeases(c.nodes[0])
+	connect(c.nodes[0], "BEGIN; SELECT FROM work WHERE id = 2 FOR UPDATE")
+	waiter := connect(c.nodes[2], "BEGIN; SELECT FROM work WHERE id = 1 FOR UPDATE")
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	defer cancel()
+	wg.Go(func() { _, _ = waiter.Exec(ctx, "SELECT FROM work WHERE id = 2 FOR UPDATE") })
+	require.Eventually(t, func() (waits bool) {
+		return heir.QueryRow(ctx, "SELECT count(*) > 0 FROM pg_locks WHERE NOT granted").Scan(&waits) == nil && waits
+	}, 20*time.Second, 50*time.Millisecond)
+
+	paused := c.nodes[2].cmd.Process
+	require.NoError(t, paused.Signal(syscall.SIGSTOP))
+	_, err := heir.Exec(ctx, "SET lock_timeout = '20s'; SELECT FROM work WHERE id = 1 FOR UPDATE")
+	require.NoError(t, paused.Signal(syscall.SIGCONT))
+	require.NoError(t, err)
 }
