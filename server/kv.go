@@ -106,7 +106,7 @@ func openKV(nw *network, tracer tracing.Tracer) (_ *kvLayer, err error) {
 		Engine: c.disk.engine, Clock: c.Clock, Raft: c.raftConfig(inMemory), Registry: c.Registry, Record: nw.record(), Mark: nw.clockKeeper.Mark,
 		NewParticipant: participant.Factory(participant.Config{
 			Graph: c.Graph, Sender: &p.upper, Coordinator: sqllayer.Coordinators{Cluster: c.View, Local: p.upper.sql.Load, Silent: p.upper.silent}.State, FindLocks: finder.Find,
-			Unordered: isCatalogKey, InOrder: catalog.InOrder,
+			Spawn: p.Spawn, Unordered: isCatalogKey, InOrder: catalog.InOrder,
 		}),
 		Replica:             replica.Config{EagerReadLeases: p.cfg.Replication.EagerReadLeases},
 		RangeMaxBytes:       p.cfg.RangeMaxBytes,

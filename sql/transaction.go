@@ -152,7 +152,7 @@ func (b *block) commit() error {
 	var err error
 	switch {
 	case b.notifications.Sends():
-		err = b.notifications.Commit(b.state.Ctx, t, b.prepareAttempt)
+		err = b.notifications.Commit(b.state.Ctx, t, b.advisory.Any(), b.prepareAttempt)
 	case wrote:
 		err = b.endLeased(t, b.prepareAttempt, func() error { return t.Commit(b.state.Ctx) })
 	default:

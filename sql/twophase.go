@@ -235,6 +235,9 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
+	if _, err := b.advisory.Verify(b.state.Ctx); err != nil { // an advisory lock may elect the session that decides
+		return err
+	}
 	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced
 	if commit && row.Changes {
 		if err := b.srv.cfg.Schema.ExpectPrepared(b.state.Ctx, row); err != nil {

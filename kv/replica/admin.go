@@ -471,6 +471,18 @@ func (r *Replica) AnnounceLostLocks(ctx context.Context, ts hlc.Timestamp) error
 	return r.run(ctx, p, &command{kind: cmdLostLocks, trigger: binary.LittleEndian.AppendUint64(nil, uint64(ts))}, l.Term, nil, nil)
 }
 
+// AnnounceHeldLocks tells the other replicas which locks the leaseholder has now. If it crashes, its successor then knows that these locks have
+// survived all earlier changes of the lease (PreviousLease.Held).
+func (r *Replica) AnnounceHeldLocks(ctx context.Context) error {
+	if err := r.CheckLease(ctx); err != nil {
+		return err
+	}
+	term := r.Lease().Term
+	p := &pending{}
+	p.proposal.Owner = p
+	return r.run(ctx, p, &command{kind: cmdHeldLocks, trigger: r.p.ExportLocks(everything)}, term, nil, nil)
+}
+
 // SetGCThreshold raises the timestamp at or below which reads are refused. The garbage collection queue calls it before it
 // removes versions with OpGC.
 func (r *Replica) SetGCThreshold(ctx context.Context, ts hlc.Timestamp) error {

@@ -28,7 +28,7 @@ func (noParticipant) Sequence(*Request) (bool, error)           { return true, n
 func (noParticipant) Wait(context.Context, *Request) error      { return nil }
 func (noParticipant) Finish(*Request, error)                    {}
 func (noParticipant) Evaluate(context.Context, *Request) error  { return errors.ErrUnsupported }
-func (noParticipant) LeaseStarted(_, _ hlc.Timestamp, _ []byte) {}
+func (noParticipant) LeaseStarted(hlc.Timestamp, PreviousLease) {}
 func (noParticipant) LeaseEnded(error)                          {}
 func (noParticipant) ExportLocks(keys.Span) []byte              { return nil }
 func (noParticipant) ImportLocks([]byte)                        {}

@@ -44,6 +44,7 @@ import (
 //	checksum   id (8)
 //	handover   the locks of the leaseholder, for the next leaseholder
 //	lost locks the time up to which the leaseholder may have taken locks away (8)
+//	held locks the locks of the leaseholder soon after the start of its lease
 //
 // The floor in these commands is the leaseholder's clock reading when it built the command. All reads that the leaseholder has served are
 // below this timestamp. So the timestamp cache of the next leaseholder treats all these keys as read at the floor.
@@ -65,6 +66,7 @@ const (
 	cmdChecksum
 	cmdHandover
 	cmdLostLocks
+	cmdHeldLocks
 	cmdEnd // number of kinds
 )
 
@@ -72,7 +74,7 @@ func (k commandKind) String() string {
 	if k == 0 || k >= cmdEnd {
 		return fmt.Sprintf("kind %d", uint8(k))
 	}
-	return [...]string{"write", "split", "merge", "members", "freeze", "unfreeze", "threshold", "checksum", "handover", "lost locks"}[k-1]
+	return [...]string{"write", "split", "merge", "members", "freeze", "unfreeze", "threshold", "checksum", "handover", "lost locks", "held locks"}[k-1]
 }
 
 // command is a decoded log entry. trigger and writes alias the entry.

@@ -320,6 +320,12 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 		}
 		a.r.mu.Lock()
 		a.r.mu.termBegan, a.r.mu.handover = max(a.r.mu.termBegan, ts), nil // an earlier handover may list these locks
+		a.r.mu.lossTerm = e.Term
+		a.r.mu.Unlock()
+		return a.commit()
+	case cmdHeldLocks:
+		a.r.mu.Lock()
+		a.r.mu.held, a.r.mu.heldTerm = append([]byte(nil), c.trigger...), c.term
 		a.r.mu.Unlock()
 		return a.commit()
 	}
@@ -429,7 +435,7 @@ func (a *applier) merge(c *command, p *pending) error {
 	// lock from before the merge may have been lost.
 	now := r.cfg.Clock.Now()
 	r.mu.Lock()
-	r.mu.termBegan, r.mu.termBefore = now, now
+	r.mu.termBegan, r.mu.termBefore, r.mu.lossTerm = now, now, c.term
 	r.mu.Unlock()
 	var locks []byte
 	if p != nil {
@@ -575,15 +581,7 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 	if l.Held && old != l.Term {
 		r.mu.Lock()
 		start := max(l.Start, r.mu.state.floor)
-		last, before := r.mu.state.term, r.mu.termBegan
-		if last == l.Term {
-			last, before = r.mu.lastTerm, r.mu.termBefore
-		}
-		handover := r.mu.handover
-		if r.mu.handoverTerm != anyTerm && r.mu.handoverTerm != last {
-			handover = nil // there was another lease in between
-		}
-		r.mu.handover = nil
+		previous := r.takePreviousLeaseLocked(l.Term)
 		r.mu.Unlock()
 		r.cfg.Clock.Update(start)
 		r.WrittenBefore(start)
@@ -594,7 +592,7 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 		cache := tscache.New(floor)
 		r.tsc.Store(cache)
 		r.grantor.Store(r.newGrantor(start, cache))
-		r.p.LeaseStarted(start, before, handover)
+		r.p.LeaseStarted(start, previous)
 		r.leaseTerm.Store(uint64(l.Term))
 	}
 	r.releaseLostBefore(l.Term)
@@ -602,4 +600,20 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 	if f := r.cfg.Hooks.LeaseChanged; f != nil {
 		f(r, l)
 	}
+}
+
+// takePreviousLeaseLocked returns what this replica knows about the locks of the last lease before the given term.
+func (r *Replica) takePreviousLeaseLocked(term raftgroup.Term) PreviousLease {
+	last, previous := r.mu.state.term, PreviousLease{IntactSince: r.mu.termBegan}
+	if last == term {
+		last, previous.IntactSince = r.mu.lastTerm, r.mu.termBefore
+	}
+	if r.mu.handoverTerm == anyTerm || r.mu.handoverTerm == last {
+		previous.Handover = r.mu.handover
+	}
+	if r.mu.heldTerm == last && r.mu.lossTerm < last {
+		previous.Held = r.mu.held
+	}
+	r.mu.handover, r.mu.held = nil, nil
+	return previous
 }

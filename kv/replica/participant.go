@@ -47,13 +47,21 @@ type Evaluator interface {
 	Evaluate(ctx context.Context, req *Request) error
 }
 
+// PreviousLease is what a new leaseholder knows about the row locks of its predecessor. Lists of locks come from LockKeeper.ExportLocks.
+type PreviousLease struct {
+	// Handover lists all locks, if the predecessor has handed them over. It is nil after a crash.
+	Handover []byte
+	// IntactSince is the time after which the predecessor has lost no lock. So a lock whose guarantee has ended later has lasted until the end of the lease.
+	IntactSince hlc.Timestamp
+	// Held lists older locks that have also lasted, unless their holders have released them. It may be nil.
+	Held []byte
+}
+
 // LockKeeper manages the lock table, which holds the range's row locks in the leaseholder's memory. The goroutine that applies Raft entries
 // calls its methods, so they must not block.
 type LockKeeper interface {
-	// LeaseStarted tells the participant that this replica has the lease from the timestamp start on. A lock whose guarantee has ended after
-	// prevStart has lasted until the end of the previous lease. The parameter locks holds the row locks that the previous leaseholder has exported. If it is nil, the lock table starts
-	// empty.
-	LeaseStarted(start, prevStart hlc.Timestamp, locks []byte)
+	// LeaseStarted tells the participant that this replica has the lease from the timestamp start on.
+	LeaseStarted(start hlc.Timestamp, previous PreviousLease)
 	// LeaseEnded drops all locks. Waiting requests fail with err.
 	LeaseEnded(err error)
 	// ExportLocks encodes the locks in a span, for splits, merges and planned lease transfers. It returns nil if there is nothing

@@ -102,6 +102,10 @@ type Replica struct {
 		// purpose.
 		termBegan, termBefore hlc.Timestamp
 		lastTerm              raftgroup.Term
+		// held holds the encoded locks that the leaseholder of heldTerm has announced (AnnounceHeldLocks). lossTerm is the last term in which
+		// a leaseholder may have lost some of them again: by AnnounceLostLocks, in a merge, or in entries that this process has not seen.
+		held               []byte
+		heldTerm, lossTerm raftgroup.Term
 		// lost lists the proposed commands whose outcome is unknown, and whose proposers have stopped waiting. Each keeps its latches until
 		// it is applied or its term ends, so that no read misses its writes.
 		lost []lostCommand
@@ -168,7 +172,7 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 	r.mu.Lock()
 	r.mu.state, r.mu.members = s, members
 	r.mu.termBegan = r.cfg.Clock.Now()
-	r.mu.termBefore = r.mu.termBegan
+	r.mu.termBefore, r.mu.lossTerm = r.mu.termBegan, s.term
 	r.mu.Unlock()
 	r.gcThreshold.Store(uint64(s.gcThreshold))
 	r.intents.Store(s.stats.Intents)

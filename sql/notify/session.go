@@ -186,11 +186,11 @@ func (s *Session) Prepare(ctx context.Context) error {
 	return s.hub.awaitRound(ctx, s, s.added)
 }
 
-// Commit commits transaction t with its notifications. leased returns the end of the node's catalog lease, or 0 if there is none.
-// Transactions with nothing else to commit share a commit.
-func (s *Session) Commit(ctx context.Context, t *txn.Txn, leased func() (hlc.Timestamp, error)) error {
+// Commit commits transaction t with its notifications. leased returns the last timestamp at which t may commit, or 0 if there is no limit.
+// Transactions with nothing else to commit share a commit without a limit, unless their session has advisory locks.
+func (s *Session) Commit(ctx context.Context, t *txn.Txn, hasLocks bool, leased func() (hlc.Timestamp, error)) error {
 	rows := encode(s.sent)
-	if !t.Traceless() || t.Isolation() == kv.Serializable && t.Used() {
+	if hasLocks || !t.Traceless() || t.Isolation() == kv.Serializable && t.Used() {
 		return s.hub.commitWith(ctx, t, rows, leased)
 	}
 	if err := s.hub.group.commit(ctx, rows); err != nil {

@@ -401,7 +401,7 @@ func TestDecodeLocks(t *testing.T) {
 	p := c.ranges[0].p
 	data := p.ExportLocks(keys.Span{Start: key(""), End: keys.KeyMax})
 	p.LeaseEnded(errors.New("over"))
-	p.LeaseStarted(c.clock.Now(), 0, nil)
+	p.LeaseStarted(c.clock.Now(), replica.PreviousLease{})
 	require.Zero(t, p.locks.Len())
 	p.ImportLocks(data)
 	require.Equal(t, 2, p.locks.Len())

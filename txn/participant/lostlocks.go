@@ -6,9 +6,9 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
-	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/kv/replica"
 	"github.com/spanlite/spanlite/txn/locktable"
 )
 
@@ -30,9 +30,9 @@ func (s *lockSearch) end() { s.once.Do(func() { close(s.over) }) }
 // findLocks asks the gateways which locks their transactions had in this range, and adds the answers to the lock table. It is called when a
 // lease begins without the locks of the previous leaseholder. It does not wait for the answers.
 //
-// A gateway also reports locks that it has lost long ago, and that others have held since. So findLocks accepts a lock only if its guarantee
-// has ended after forgotten. No leaseholder has lost or taken away a lock between that time and the end of the previous lease.
-func (p *Participant) findLocks(forgotten hlc.Timestamp) {
+// A gateway also reports locks that it has lost long ago, and that others have held since. So findLocks accepts only the locks that have
+// certainly lasted until the end of the previous lease.
+func (p *Participant) findLocks(previous replica.PreviousLease) {
 	d := p.r.Desc()
 	if p.cfg.FindLocks == nil || len(d.Replicas) < 2 || invariant.Mutated(invariant.ForgetLocks) {
 		return
@@ -41,13 +41,43 @@ func (p *Participant) findLocks(forgotten hlc.Timestamp) {
 	p.search.Store(s)
 	p.cfg.FindLocks(keys.Span{Start: d.Start, End: d.End}, func(found []locktable.Lock) {
 		if p.search.Load() == s {
-			p.importLocks(slices.DeleteFunc(found, func(l locktable.Lock) bool {
-				return l.Since <= forgotten && !invariant.Mutated(invariant.ReviveLocks) || p.checkAlive(&l.Txn) != nil
-			}))
+			lasted := lastedUntilEnd(previous)
+			p.importLocks(slices.DeleteFunc(found, func(l locktable.Lock) bool { return !lasted(&l) || p.checkAlive(&l.Txn) != nil }))
 			p.search.CompareAndSwap(s, nil)
+			p.announceLocks()
 		}
 		s.end()
 	})
+}
+
+// lastedUntilEnd returns a function that reports whether a lock of a gateway has lasted until the end of the previous lease. In the reports of
+// gateways, Lock.Since is the end of the lock's guarantee.
+func lastedUntilEnd(previous replica.PreviousLease) func(*locktable.Lock) bool {
+	type holding struct {
+		txn kv.TxnID
+		key string
+	}
+	list, _, _ := decodeLocks(previous.Held) // an absent or damaged list proves nothing
+	held := make(map[holding]*locktable.Lock, len(list))
+	for i := range list {
+		held[holding{list[i].Txn.ID, string(list[i].Key)}] = &list[i]
+	}
+	return func(l *locktable.Lock) bool {
+		if l.Since > previous.IntactSince || invariant.Mutated(invariant.ReviveLocks) {
+			return true
+		}
+		// If the listed lock was taken after the end of the guarantee, the transaction has lost the first lock and taken a second one.
+		h := held[holding{l.Txn.ID, string(l.Key)}]
+		return h != nil && h.Strength >= l.Strength && h.Since <= l.Since
+	}
+}
+
+// announceLocks tells the other replicas which locks this lease has inherited, so that they also survive the next failover. It does not wait.
+// If the announcement fails, that failover only costs their holders a restart.
+func (p *Participant) announceLocks() {
+	if p.cfg.Spawn != nil && p.locks.Len() > 0 && len(p.r.Desc().Replicas) > 1 {
+		p.cfg.Spawn(func(ctx context.Context) { _ = p.r.AnnounceHeldLocks(ctx) })
+	}
 }
 
 // dropSearch abandons the search for the previous leaseholder's locks, because this lease has ended too. It wakes the requests that wait

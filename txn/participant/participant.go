@@ -2,6 +2,7 @@ package participant
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"sync/atomic"
 	"time"
@@ -41,6 +42,8 @@ type Config struct {
 	// FindLocks, if set, is called when a lease begins without the locks of the previous leaseholder. It asks the gateways which locks
 	// their transactions have in span, and passes the result to the given callback, exactly once. It must not block.
 	FindLocks func(span keys.Span, found func([]locktable.Lock))
+	// Spawn, if set, runs a function on a goroutine of the node. Without it, a lock does not survive a failover after another change of the lease.
+	Spawn func(func(context.Context))
 	// Unordered, if set, returns true for keys whose readers must never wait for a prepared transaction, such as the keys of the catalog. A
 	// reader of such a key moves the prepared write above its own read timestamp, even if the transaction's commit timestamp cannot move.
 	// So SERIALIZABLE is not guaranteed for these keys.
@@ -129,19 +132,20 @@ func New(cfg Config, r *replica.Replica) *Participant {
 func (p *Participant) Locks() *locktable.Table { return p.locks }
 
 // LeaseStarted implements replica.LockKeeper.
-func (p *Participant) LeaseStarted(start, before hlc.Timestamp, handover []byte) {
-	p.locks.Open(start, before)
+func (p *Participant) LeaseStarted(start hlc.Timestamp, previous replica.PreviousLease) {
+	p.locks.Open(start, previous.IntactSince)
 	p.r.Doubts().Reset(p.loadKept())
-	if handover == nil {
-		p.findLocks(before)
+	if previous.Handover == nil {
+		p.findLocks(previous)
 		return
 	}
-	locks, memory, err := decodeLocks(handover)
+	locks, memory, err := decodeLocks(previous.Handover)
 	if err != nil {
 		return // the locks count as lost
 	}
 	p.importLocks(locks)
 	p.locks.Recall(memory)
+	p.announceLocks()
 }
 
 // LeaseEnded implements replica.LockKeeper.

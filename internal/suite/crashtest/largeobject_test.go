@@ -88,8 +88,7 @@ func TestLargeObjectLosesNode(t *testing.T) {
 			// A small run kills a node in every other transfer, to save time.
 			victim, kills := c.nodes[1+j], size >= 256<<20 || (i+j)%2 == 0
 			began := time.Now()
-			// The lease moves a while before the kill. A lock that has survived a transfer cannot be verified if the new
-			// leaseholder dies, too.
+			// The lease moves a while before the kill, so that the new leaseholder has announced the locks that it has inherited.
 			var faults []func()
 			if kills {
 				faults = []func(){func() { c.giveLeases(victim) }, func() { measure(); victim.kill() }}

@@ -39,6 +39,9 @@ func TestLostAdvisoryLock(t *testing.T) {
 			{"SELECT pg_advisory_lock(1)", "UPDATE t SET n = 100 WHERE id = 1", "57P01"},
 			{"SELECT pg_advisory_lock(1)", "SELECT pg_advisory_lock_token(1)", "57P01"},
 			{"SELECT pg_advisory_lock(1)", "", "57P01"},
+			{"BEGIN; SELECT pg_advisory_xact_lock(1)", "NOTIFY work; COMMIT", "40001"},
+			{"SELECT pg_advisory_lock(1)", "NOTIFY work", "57P01"},
+			{"BEGIN; CREATE TABLE u (); PREPARE TRANSACTION 'p'; SELECT pg_advisory_lock(1)", "COMMIT PREPARED 'p'", "57P01"},
 			{"SELECT pg_advisory_lock_shared(1)", "UPDATE t SET n = 100", "57P01"},
 			{"SELECT pg_advisory_lock(1)", "UPDATE t SET n = 100; SELECT pg_advisory_unlock(1)", "57P01"},
 			{"SELECT pg_advisory_lock(1)", "CREATE INDEX CONCURRENTLY ON t (n)", "57P01"},
@@ -77,14 +80,7 @@ func testLostLockStaysLost(t *testing.T, seed uint64) {
 					other := connect(t, c, 2)
 					exec(t, other, "CREATE TABLE guard AS SELECT 1; CREATE TABLE t AS SELECT 0 AS n")
 					replicated(t, c, 2)
-					moveLeases := func(to int) {
-						ranges, err := Ranges(t.Context(), c, 2)
-						require.NoError(t, err)
-						for _, r := range ranges {
-							moveLease(t, c, uint64(r.Range), to)
-						}
-					}
-					moveLeases(3)
+					moveAllLeases(t, c, 3)
 					time.Sleep(time.Second)
 					exec(t, s, "BEGIN; "+lock)
 					c.Net.Partition([]string{cluster.HostName(gatewayNode)}, data)
@@ -96,7 +92,7 @@ func testLostLockStaysLost(t *testing.T, seed uint64) {
 						require.NoError(t, c.Restart(t.Context(), 3))
 						c.Net.Heal()
 						time.Sleep(3 * time.Second)
-						moveLeases(3)
+						moveAllLeases(t, c, 3)
 					}
 					c.Kill(3)
 					c.Net.Heal()
@@ -106,5 +102,56 @@ func testLostLockStaysLost(t *testing.T, seed uint64) {
 				})
 			})
 		}
+	}
+}
+
+// TestLockSurvivesFailover kills the leaseholder of a lock whose holder is healthy, but has not renewed the lock since an earlier event.
+func TestLockSurvivesFailover(t *testing.T) {
+	events := map[string]func(*testing.T, *cluster.Cluster){
+		"transfer": func(t *testing.T, c *cluster.Cluster) { moveAllLeases(t, c, 2) },
+		"split":    func(t *testing.T, c *cluster.Cluster) { splitBefore(t, c, "guard") },
+		"failover": func(t *testing.T, c *cluster.Cluster) {
+			c.Kill(3)
+			time.Sleep(5 * time.Second)
+			require.NoError(t, c.Restart(t.Context(), 3))
+			time.Sleep(5 * time.Second)
+		},
+	}
+	for name, event := range events {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c, s := withGatewayNode(t, cluster.Options{})
+				other := connect(t, c, 1)
+				exec(t, other, "CREATE TABLE guard (id int PRIMARY KEY); INSERT INTO guard VALUES (1); CREATE TABLE t AS SELECT 0 AS n")
+				replicated(t, c, 2)
+				moveAllLeases(t, c, 3)
+				time.Sleep(time.Second)
+				done := make(chan error, 1)
+				go func() {
+					_, err := s.Exec(t.Context(), "SELECT pg_advisory_lock(1); SELECT FROM guard FOR UPDATE; SELECT pg_sleep(100); UPDATE t SET n = 1")
+					done <- err
+				}()
+				time.Sleep(3 * time.Second)
+				event(t, c)
+				if name != "split" {
+					moveAllLeases(t, c, 3)
+				}
+				time.Sleep(3 * time.Second)
+				c.Kill(3)
+				time.Sleep(5 * time.Second)
+				require.Equal(t, [][]string{{"f"}}, exec(t, other, "SELECT pg_try_advisory_lock(1)"))
+				require.Empty(t, exec(t, other, "SELECT id FROM guard FOR UPDATE SKIP LOCKED"))
+				require.NoError(t, <-done)
+			})
+		})
+	}
+}
+
+// moveAllLeases gives the leases of all ranges to one node.
+func moveAllLeases(t *testing.T, c *cluster.Cluster, to int) {
+	ranges, err := Ranges(t.Context(), c, 2)
+	require.NoError(t, err)
+	for _, r := range ranges {
+		moveLease(t, c, uint64(r.Range), to)
 	}
 }
