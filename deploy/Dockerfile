@@ -2,7 +2,7 @@
 #
 #   docker build -f deploy/Dockerfile --build-arg COMMIT=$(git rev-parse --short=10 HEAD) -t spanlite:1.0.0-rc.3 .
 
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download

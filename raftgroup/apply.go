@@ -6,18 +6,19 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/spanlite/spanlite/kv/invariant"
 )
 
 // apply passes committed entries to the state machine and finishes their proposals.
-func (g *Group) apply(ents []raftpb.Entry) error {
-	if n, logged := len(ents), g.log.Last(); n > 0 && ents[n-1].Index > logged {
-		invariant.Failf("raftgroup: %v applies entry %d, but its log ends at %d (I2)", g.id, ents[n-1].Index, logged)
+func (g *Group) apply(ents []*raftpb.Entry) error {
+	if n, logged := len(ents), g.log.Last(); n > 0 && ents[n-1].GetIndex() > logged {
+		invariant.Failf("raftgroup: %v applies entry %d, but its log ends at %d (I2)", g.id, ents[n-1].GetIndex(), logged)
 	}
 	for len(ents) > 0 {
 		n := 0
-		for n < len(ents) && ents[n].Type == raftpb.EntryNormal {
+		for n < len(ents) && ents[n].GetType() == raftpb.EntryNormal {
 			n++
 		}
 		if n > 0 {
@@ -27,7 +28,7 @@ func (g *Group) apply(ents []raftpb.Entry) error {
 			ents = ents[n:]
 			continue
 		}
-		if err := g.applyChange(&ents[0]); err != nil {
+		if err := g.applyChange(ents[0]); err != nil {
 			return err
 		}
 		ents = ents[1:]
@@ -37,9 +38,9 @@ func (g *Group) apply(ents []raftpb.Entry) error {
 
 // applyChange applies an entry that changes the configuration.
 func (g *Group) applyChange(e *raftpb.Entry) error {
-	var cc raftpb.ConfChangeV2
-	if err := cc.Unmarshal(e.Data); err != nil {
-		return fmt.Errorf("decode membership change at %d: %w", e.Index, err)
+	cc := new(raftpb.ConfChangeV2)
+	if err := proto.Unmarshal(e.Data, cc); err != nil {
+		return fmt.Errorf("decode membership change at %d: %w", e.GetIndex(), err)
 	}
 	stores, data, err := decodeChange(cc.Context)
 	if err != nil {
@@ -50,13 +51,12 @@ func (g *Group) applyChange(e *raftpb.Entry) error {
 	g.h.RecordCommit(g.id)
 	cs := g.rn.ApplyConfChange(cc)
 	members := membersOf(cs, g.members, stores)
-	entry := *e
-	entry.Data = data
-	if err := g.applyRun([]raftpb.Entry{entry}, members); err != nil {
+	entry := &raftpb.Entry{Term: e.Term, Index: e.Index, Type: e.Type, Data: data}
+	if err := g.applyRun([]*raftpb.Entry{entry}, members); err != nil {
 		return err
 	}
 	g.members = members
-	if !cs.AutoLeave {
+	if !cs.GetAutoLeave() {
 		g.changing = false
 	}
 	g.membersChanged()
@@ -65,51 +65,50 @@ func (g *Group) applyChange(e *raftpb.Entry) error {
 
 // applyRun passes consecutive committed entries to the state machine, and then finishes the proposals that waited for them. If members is
 // not nil, ents is a single membership change, and members is the configuration after it.
-func (g *Group) applyRun(ents []raftpb.Entry, members []Member) error {
+func (g *Group) applyRun(ents []*raftpb.Entry, members []Member) error {
 	g.entries = g.entries[:0]
 	next := 0
-	for i := range ents {
-		e := &ents[i]
-		out := Entry{Index: Index(e.Index), Term: Term(e.Term), Data: e.Data, Members: members}
-		for next < len(g.pending) && g.pending[next].index < e.Index {
+	for _, e := range ents {
+		out := Entry{Index: Index(e.GetIndex()), Term: Term(e.GetTerm()), Data: e.Data, Members: members}
+		for next < len(g.pending) && g.pending[next].index < e.GetIndex() {
 			next++
 		}
-		if next < len(g.pending) && g.pending[next].index == e.Index && g.pending[next].term == e.Term {
+		if next < len(g.pending) && g.pending[next].index == e.GetIndex() && g.pending[next].term == e.GetTerm() {
 			out.Proposal = g.waiting(g.pending[next].p)
 		}
 		for _, pp := range g.displaced {
-			if pp.index == e.Index && pp.term == e.Term {
+			if pp.index == e.GetIndex() && pp.term == e.GetTerm() {
 				out.Proposal = g.waiting(pp.p)
 			}
 		}
 		g.entries = append(g.entries, out)
 	}
 	if err := g.machine.Apply(g.entries); err != nil {
-		return fmt.Errorf("apply entries %d to %d: %w", ents[0].Index, ents[len(ents)-1].Index, err)
+		return fmt.Errorf("apply entries %d to %d: %w", ents[0].GetIndex(), ents[len(ents)-1].GetIndex(), err)
 	}
 	g.h.cfg.Metrics.EntriesApplied.Add(int64(len(ents)))
-	last := &ents[len(ents)-1]
-	if last.Term == g.term && g.state == raft.StateLeader && !g.ownTermApplied {
+	last := ents[len(ents)-1]
+	if last.GetTerm() == g.term && g.state == raft.StateLeader && !g.ownTermApplied {
 		g.ownTermApplied = true
 		// The leader has now applied an entry of its own term, so it may hold the lease. Publish the lease before answering the proposals
 		// below, so that a caller whose proposal has succeeded also sees the lease.
 		g.publish()
 	}
 	finish := func(pp pendingProposal) {
-		if ents[pp.index-ents[0].Index].Term == pp.term {
+		if ents[pp.index-ents[0].GetIndex()].GetTerm() == pp.term {
 			pp.p.finish(Index(pp.index), nil)
 		} else {
 			pp.p.finish(0, ErrDropped)
 		}
 	}
 	n := 0
-	for ; n < len(g.pending) && g.pending[n].index <= last.Index; n++ {
+	for ; n < len(g.pending) && g.pending[n].index <= last.GetIndex(); n++ {
 		finish(g.pending[n])
 		g.pending[n] = pendingProposal{}
 	}
 	if len(g.displaced) > 0 {
 		g.displaced = slices.DeleteFunc(g.displaced, func(pp pendingProposal) bool {
-			if pp.index > last.Index {
+			if pp.index > last.GetIndex() {
 				return false
 			}
 			finish(pp)

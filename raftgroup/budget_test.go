@@ -94,7 +94,7 @@ func testProposalsAreBounded(t *testing.T, another bool) {
 	wait()
 	if another {
 		// A new leader ends the wait of present and later proposals.
-		deliver(t, g, 3, raftpb.Message{Type: raftpb.MsgHeartbeat, Term: uint64(term) + 1})
+		deliver(t, g, 3, &raftpb.Message{Type: new(raftpb.MsgHeartbeat), Term: new(uint64(term) + 1)})
 		var notLeader *NotLeaderError
 		require.ErrorAs(t, <-waiting, &notLeader)
 		require.ErrorAs(t, g.Propose(context.Background(), &Proposal{Data: data, Term: term}), &notLeader)

@@ -20,7 +20,7 @@ import (
 type deferredSend struct {
 	pos logstore.Pos
 	// msgs are sent to their replicas. A message that is addressed to this replica itself is passed to the local Raft node instead.
-	msgs []raftpb.Message
+	msgs []*raftpb.Message
 	// callback, if not nil, runs after the messages are sent, on the goroutine that processes the group.
 	callback func()
 }
@@ -28,7 +28,7 @@ type deferredSend struct {
 // afterSync sends msgs and calls callback once all entries that the group has appended so far are durable. The callback may be nil.
 // afterSync does not block: if the entries are not durable yet, it queues this work for Group.deliver. Only the goroutine that is
 // processing the group may call it.
-func (g *Group) afterSync(msgs []raftpb.Message, callback func()) {
+func (g *Group) afterSync(msgs []*raftpb.Message, callback func()) {
 	l := deferredSend{g.appended, msgs, callback}
 	if len(g.deferred) == 0 && l.pos <= g.h.log.Durable() {
 		g.sendDeferred(&l)
@@ -52,10 +52,10 @@ func (g *Group) deliver() {
 }
 
 func (g *Group) sendDeferred(l *deferredSend) {
-	for i := range l.msgs {
-		if m := &l.msgs[i]; m.To == uint64(g.replica) {
+	for _, m := range l.msgs {
+		if m.GetTo() == uint64(g.replica) {
 			// Ignore the error. It only means that the message is outdated.
-			_ = g.rn.Step(*m)
+			_ = g.rn.Step(m)
 		} else {
 			g.send(m)
 		}

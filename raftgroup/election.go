@@ -44,7 +44,7 @@ func (g *Group) supportWithdrawn() {
 	// Followers campaign one after the other, in the order of their ranks. Compute this replica's rank now, while Raft still knows the old
 	// leader, on which the rank depends. The postponed vote requests below can start a new term, and Raft then forgets that leader.
 	g.fortify.failover = g.rank() * g.h.cfg.FailoverTicks
-	if slices.ContainsFunc(held, func(in inbound) bool { return in.raft.Term > g.term }) {
+	if slices.ContainsFunc(held, func(in inbound) bool { return in.raft.GetTerm() > g.term }) {
 		// Another follower already campaigns, so let it win. Its request may be old, so still campaign before the next rank does.
 		g.fortify.failover = max(g.fortify.failover, g.h.cfg.FailoverTicks/2)
 	}
@@ -102,7 +102,7 @@ func (g *Group) overtake(m *raftpb.Message) {
 	}
 	last := g.log.Last()
 	term, err := g.log.Term(last)
-	if err == nil && cmp.Or(cmp.Compare(term, m.LogTerm), cmp.Compare(last, m.Index)) > 0 {
+	if err == nil && cmp.Or(cmp.Compare(term, m.GetLogTerm()), cmp.Compare(last, m.GetIndex())) > 0 {
 		g.maybeCampaign()
 	}
 }
@@ -110,7 +110,7 @@ func (g *Group) overtake(m *raftpb.Message) {
 // campaignWhenApplied handles MsgTimeoutNow, with which a leader transfers its leadership to this replica. Raft ignores this request if a
 // committed membership change is not applied yet. This is common right after such a change, because the new commit index arrives together
 // with the request. So the replica first applies all committed entries, and then passes the request to Raft.
-func (g *Group) campaignWhenApplied(m raftpb.Message) {
+func (g *Group) campaignWhenApplied(m *raftpb.Message) {
 	apply := func() bool {
 		if err := g.processReady(); err != nil {
 			g.fail(err)

@@ -110,7 +110,7 @@ type inbound struct {
 	from Member
 	to   ReplicaID
 	kind messageKind
-	raft raftpb.Message
+	raft *raftpb.Message
 	fort fortifyMessage
 	snap *receivedSnapshot
 	size int

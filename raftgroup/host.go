@@ -567,7 +567,7 @@ func (h *Host) receiveMessage(from StoreID, class transport.Class, b []byte, que
 		}
 		return
 	}
-	if len(in.raft.Entries) == 0 || in.size > smallAppendBytes {
+	if len(in.raft.GetEntries()) == 0 || in.size > smallAppendBytes {
 		queue = h.ready.push
 	}
 	g.enqueueWith(queue, func() {

@@ -92,11 +92,11 @@ func (s *leaseState) until() hlc.Timestamp {
 // has changed, it notifies the state machine.
 func (g *Group) publish() {
 	st := g.rn.BasicStatus()
-	next := leaseState{term: Term(st.Term), leader: g.member(st.Lead)}
-	if st.RaftState == raft.StateLeader && g.ownTermApplied && g.transferTerm != st.Term && g.failed == nil && g.selfVoter() {
+	next := leaseState{term: Term(st.GetTerm()), leader: g.member(st.Lead)}
+	if st.RaftState == raft.StateLeader && g.ownTermApplied && g.transferTerm != st.GetTerm() && g.failed == nil && g.selfVoter() {
 		next.held = true
 		next.start = hlc.Timestamp(g.leaseStart)
-		next.configs = g.supporters(st.Term)
+		next.configs = g.supporters(st.GetTerm())
 	}
 	old := g.lease.Load()
 	if old != nil && old.equal(&next) {
@@ -279,19 +279,19 @@ func (g *Group) receiveFortify(in *inbound) {
 		return
 	}
 	if m.response {
-		if st.RaftState == raft.StateLeader && m.term == st.Term && m.ok && m.epoch == g.h.liveness.EpochFor(in.from.Store) {
+		if st.RaftState == raft.StateLeader && m.term == st.GetTerm() && m.ok && m.epoch == g.h.liveness.EpochFor(in.from.Store) {
 			if g.fortify.followers == nil {
 				g.fortify.followers = map[ReplicaID]uint64{}
 			}
 			g.fortify.followers[in.from.Replica] = m.epoch
 		}
-		if st.RaftState == raft.StateLeader && m.term == st.Term && !m.ok {
+		if st.RaftState == raft.StateLeader && m.term == st.GetTerm() && !m.ok {
 			g.h.wake(g) // the follower has restarted and needs a heartbeat; see tick
 		}
 		return
 	}
 	answer := fortifyMessage{term: m.term, epoch: m.epoch, response: true}
-	if m.term == st.Term && st.Lead == uint64(in.from.Replica) && g.h.liveness.Supports(in.from.Store, m.epoch) {
+	if m.term == st.GetTerm() && st.Lead == uint64(in.from.Replica) && g.h.liveness.Supports(in.from.Store, m.epoch) {
 		rec := logstore.Fortification{Term: m.term, Leader: in.from.Replica, Epoch: m.epoch}
 		if g.fortify.mine != rec {
 			state := g.log.State()
@@ -349,7 +349,7 @@ func (g *Group) tick() {
 		// declared dead.
 		switch f := g.fortify.mine; {
 		case g.fortify.failover > 0:
-		case g.lead == 0 && g.rn.BasicStatus().Term == f.Term:
+		case g.lead == 0 && g.rn.BasicStatus().GetTerm() == f.Term:
 			// This follower has restarted, and has forgotten its leader and the commit index. No heartbeat will bring this information,
 			// because the leader of an idle group sends none. The follower cannot start an election either, because it has promised the
 			// leader not to campaign.

@@ -16,8 +16,8 @@ import (
 // The numbers in parentheses are sizes in bytes. Integers are little-endian.
 
 // encodeChange returns the entry for a change.
-func encodeChange(changes []MemberChange, data []byte) raftpb.ConfChangeV2 {
-	cc := raftpb.ConfChangeV2{}
+func encodeChange(changes []MemberChange, data []byte) *raftpb.ConfChangeV2 {
+	cc := &raftpb.ConfChangeV2{}
 	ctx := binary.LittleEndian.AppendUint16(nil, uint16(len(changes)))
 	for _, c := range changes {
 		t := raftpb.ConfChangeAddNode
@@ -27,7 +27,7 @@ func encodeChange(changes []MemberChange, data []byte) raftpb.ConfChangeV2 {
 		case RemoveMember:
 			t = raftpb.ConfChangeRemoveNode
 		}
-		cc.Changes = append(cc.Changes, raftpb.ConfChangeSingle{Type: t, NodeID: uint64(c.Replica)})
+		cc.Changes = append(cc.Changes, &raftpb.ConfChangeSingle{Type: new(t), NodeId: new(uint64(c.Replica))})
 		ctx = binary.LittleEndian.AppendUint32(ctx, uint32(c.Replica))
 		ctx = binary.LittleEndian.AppendUint32(ctx, uint32(c.Store))
 	}
@@ -58,8 +58,8 @@ func decodeChange(context []byte) (stores map[ReplicaID]StoreID, data []byte, er
 }
 
 // confStateOf converts members to raft's representation.
-func confStateOf(members []Member) raftpb.ConfState {
-	var cs raftpb.ConfState
+func confStateOf(members []Member) *raftpb.ConfState {
+	cs := new(raftpb.ConfState)
 	joint := slices.ContainsFunc(members, func(m Member) bool {
 		return m.Kind == VoterIncoming || m.Kind == VoterOutgoing || m.Kind == VoterDemoting
 	})
@@ -82,7 +82,7 @@ func confStateOf(members []Member) raftpb.ConfState {
 			cs.Learners = append(cs.Learners, id)
 		}
 	}
-	cs.AutoLeave = joint
+	cs.AutoLeave = new(joint)
 	return cs
 }
 
@@ -137,8 +137,6 @@ func (m Member) isVoter() bool { return m.Kind != Learner }
 
 // isJoint reports whether a member votes in only one of two configurations.
 func (m Member) isJoint() bool { return m.Kind > Learner }
-
-func marshalChange(cc raftpb.ConfChangeV2) ([]byte, error) { return cc.Marshal() }
 
 // checkChange returns an error if the changes are invalid.
 func (g *Group) checkChange(changes []MemberChange) error {

@@ -32,7 +32,7 @@ func (g *Group) receive(in *inbound) {
 		return
 	}
 	m := in.raft
-	switch m.Type {
+	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
 		// This follower has promised its leader not to vote (it is fortified). The leader itself lifts this promise for a leadership
 		// transfer, so the follower may vote for the transfer's target. Postpone other vote requests until the promise ends. Do not pass
@@ -40,32 +40,32 @@ func (g *Group) receive(in *inbound) {
 		if bytes.Equal(m.Context, campaignTransfer) {
 			break
 		}
-		if g.fortified() && m.From != uint64(g.fortify.mine.Leader) {
+		if g.fortified() && m.GetFrom() != uint64(g.fortify.mine.Leader) {
 			g.hold(in)
 			return
 		}
 		// A leader with a valid lease ignores the request, instead of stepping down. The candidate cannot win, because a quorum has
 		// promised not to vote.
 		if l := g.Lease(); l.Held && l.Until > g.h.cfg.Clock.Peek() {
-			if g.member(m.From).Store == 0 {
+			if g.member(m.GetFrom()).Store == 0 {
 				// The candidate is not a member. It was probably removed from the group and has not learned this, so tell it.
 				g.h.sendGone(g.id, g.replica, in.from)
 			}
 			return
 		}
 	case raftpb.MsgHeartbeat:
-		if g.lostEntries(&m) {
+		if g.lostEntries(m) {
 			return
 		}
 	case raftpb.MsgAppResp:
-		if m.Reject && g.rejectsAcknowledged(&m) {
+		if m.GetReject() && g.rejectsAcknowledged(m) {
 			return
 		}
-		if !m.Reject && m.Term == g.term {
-			g.notices.race.acknowledged(g.members, m.From, m.Index)
+		if !m.GetReject() && m.GetTerm() == g.term {
+			g.notices.race.acknowledged(g.members, m.GetFrom(), m.GetIndex())
 		}
 	case raftpb.MsgTimeoutNow:
-		if g.fortified() && m.From != uint64(g.fortify.mine.Leader) {
+		if g.fortified() && m.GetFrom() != uint64(g.fortify.mine.Leader) {
 			return
 		}
 		g.campaignWhenApplied(m)
@@ -77,11 +77,11 @@ func (g *Group) receive(in *inbound) {
 	}
 	// Ignore the error. It only means that Raft cannot use the message, for example because the sender is unknown.
 	_ = g.rn.Step(m)
-	switch m.Type {
+	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		g.overtake(&m)
+		g.overtake(m)
 	}
-	switch m.Type {
+	switch m.GetType() {
 	case raftpb.MsgApp, raftpb.MsgHeartbeat, raftpb.MsgVote, raftpb.MsgPreVote:
 		if !g.follows() {
 			g.h.wake(g)
@@ -95,17 +95,17 @@ func (g *Group) receive(in *inbound) {
 // entries (I1). So if the log ends before the commit index, the disk has lost synced writes. Fetching the entries again would not be
 // enough, because the lost writes may include the votes of any group on this store.
 func (g *Group) lostEntries(heartbeat *raftpb.Message) bool {
-	if heartbeat.Commit <= g.log.Last() {
+	if heartbeat.GetCommit() <= g.log.Last() {
 		return false
 	}
 	// The heartbeat's commit index is beyond the end of this replica's log. That normally proves that the disk has lost entries, but there
 	// are two exceptions. The heartbeat may be from an earlier term, and Raft then ignores it. Or Raft may have just accepted a snapshot
 	// that covers the index, and that is not recorded in the log yet.
-	if st := g.rn.BasicStatus(); heartbeat.Term < st.Term || heartbeat.Commit <= st.Commit {
+	if st := g.rn.BasicStatus(); heartbeat.GetTerm() < st.GetTerm() || heartbeat.GetCommit() <= st.GetCommit() {
 		return false
 	}
 	err := &CorruptionError{File: g.h.cfg.Dir, Reason: fmt.Sprintf(
-		"the disk has lost synced writes: the log of %s ends at entry %d, but this store has acknowledged entry %d", g.id, g.log.Last(), heartbeat.Commit)}
+		"the disk has lost synced writes: the log of %s ends at entry %d, but this store has acknowledged entry %d", g.id, g.log.Last(), heartbeat.GetCommit())}
 	g.h.onFatal(err)
 	g.fail(err)
 	return true
@@ -116,36 +116,36 @@ func (g *Group) lostEntries(heartbeat *raftpb.Message) bool {
 // leader and follower would loop at the speed of the network. So the caller ignores the rejection, and the next heartbeat repeats the
 // attempt.
 func (g *Group) rejectsAcknowledged(rejection *raftpb.Message) (found bool) {
-	if g.state == raft.StateLeader && rejection.Term == g.term {
+	if g.state == raft.StateLeader && rejection.GetTerm() == g.term {
 		g.rn.WithProgress(func(id uint64, _ raft.ProgressType, pr tracker.Progress) {
-			found = found || id == rejection.From && rejection.Index <= pr.Match
+			found = found || id == rejection.GetFrom() && rejection.GetIndex() <= pr.Match
 		})
 	}
 	return found
 }
 
 func (g *Group) send(m *raftpb.Message) {
-	to := g.member(m.To)
+	to := g.member(m.GetTo())
 	if to.Store == 0 {
 		// The message is addressed to a replica that is not in the local list of members, so the recipient's store is unknown. This happens
 		// when this replica answers a newly added member, and has not applied that membership change yet. Take the recipient's store from
 		// the message that is being answered.
-		to = g.correspondent(m.To)
+		to = g.correspondent(m.GetTo())
 	}
 	if to.Store == 0 || g.h.cfg.Transport == nil {
 		return
 	}
-	if m.Type == raftpb.MsgSnap {
+	if m.GetType() == raftpb.MsgSnap {
 		g.startSnapshot(to, m)
 		return
 	}
-	if m.Type == raftpb.MsgHeartbeat && g.h.liveness != nil && (!g.h.liveness.Hears(to.Store) || g.h.cfg.Clock.Impaired()) {
+	if m.GetType() == raftpb.MsgHeartbeat && g.h.liveness != nil && (!g.h.liveness.Hears(to.Store) || g.h.cfg.Clock.Impaired()) {
 		// This leader cannot get a lease, because it receives nothing from the follower's store, or because its own clock is unreliable. So
 		// do not send the Raft heartbeat. It would only reset the follower's election timer, and keep the follower from replacing this
 		// leader.
 		return
 	}
-	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.To), kind: kindRaft, raft: m, mayWait: g.mayWait(m)}
+	out := outbound{group: g.id, from: g.self(), to: ReplicaID(m.GetTo()), kind: kindRaft, raft: m, mayWait: g.mayWait(m)}
 	if c := g.notices.company; c != nil && !out.mayWait {
 		out.mayWait = true
 		if !slices.Contains(c.stores, to.Store) {
@@ -153,7 +153,7 @@ func (g *Group) send(m *raftpb.Message) {
 		}
 	}
 	if err := g.h.cfg.Transport.Send(to.Store, transport.Raft, &out); err != nil && g.state == raft.StateLeader {
-		g.rn.ReportUnreachable(m.To)
+		g.rn.ReportUnreachable(m.GetTo())
 	}
 }
 

@@ -21,7 +21,7 @@ func TestLostLeaseIsCounted(t *testing.T) {
 			inTurn(t, g, func() { require.NoError(t, g.beginTransfer(2)) })
 			want = 0
 		}
-		deliver(t, g, 3, raftpb.Message{Type: raftpb.MsgHeartbeat, Term: uint64(g.Lease().Term) + 1})
+		deliver(t, g, 3, &raftpb.Message{Type: new(raftpb.MsgHeartbeat), Term: new(uint64(g.Lease().Term) + 1)})
 		require.False(t, g.Lease().Held)
 		require.EqualValues(t, want, m.LeasesLost.Load())
 		count, _, _ := m.SyncSeconds.Load()

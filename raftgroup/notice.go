@@ -23,7 +23,7 @@ type notices struct {
 	// All entries with an index in (routineAfter, routineTo] were proposed with Proposal.Routine, so messages about them may be delayed.
 	routineAfter, routineTo uint64
 	// held stores the delayed messages that only announce a new commit index, at most one for each follower.
-	held []raftpb.Message
+	held []*raftpb.Message
 	race race
 	// company is set while a caller submits a batch of proposals to several Raft groups (Company.Start). The transport may then hold back
 	// this group's messages until Company.Flush, and send them together with those of the other groups.
@@ -41,12 +41,12 @@ func (n *notices) proposed(index uint64) {
 // holdBack delays the message m if it only announces a new commit index, and no follower needs that index urgently. It returns true if it
 // has kept m for later. The caller must send all other messages.
 func (g *Group) holdBack(m *raftpb.Message) bool {
-	if m.Type != raftpb.MsgApp {
+	if m.GetType() != raftpb.MsgApp {
 		return false
 	}
 	n := &g.notices
-	n.held = slices.DeleteFunc(n.held, func(held raftpb.Message) bool { return held.To == m.To })
-	if len(m.Entries) > 0 || m.Index < m.Commit || m.Commit <= n.routineAfter || m.Commit > n.routineTo || g.transferTerm == g.term {
+	n.held = slices.DeleteFunc(n.held, func(held *raftpb.Message) bool { return held.GetTo() == m.GetTo() })
+	if len(m.Entries) > 0 || m.GetIndex() < m.GetCommit() || m.GetCommit() <= n.routineAfter || m.GetCommit() > n.routineTo || g.transferTerm == g.term {
 		return false
 	}
 	// The leader may delay a new commit index only if nobody waits for the followers to apply the committed entries. The entries after
@@ -55,7 +55,7 @@ func (g *Group) holdBack(m *raftpb.Message) bool {
 	if applied, _ := g.machine.AppliedIndex(); uint64(applied) < n.routineAfter {
 		return false
 	}
-	n.held = append(n.held, *m)
+	n.held = append(n.held, m)
 	g.h.wake(g)
 	return true
 }
@@ -66,8 +66,8 @@ func (g *Group) SendNotices() { g.call(g.sendNotices) }
 
 // sendNotices sends the messages with the commit index that holdBack has delayed.
 func (g *Group) sendNotices() {
-	for i := range g.notices.held {
-		g.send(&g.notices.held[i])
+	for _, m := range g.notices.held {
+		g.send(m)
 	}
 	g.notices.held = g.notices.held[:0]
 }

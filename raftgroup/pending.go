@@ -9,15 +9,15 @@ import (
 // displace finds the waiting proposals whose log entries are about to be overwritten by the new entries ents. It moves these proposals to a
 // separate list (g.displaced). They must not fail yet, because they can still commit. Another replica may have the original entry, win an
 // election, and overwrite the new entries in turn (the Raft paper, section 5.4.2).
-func (g *Group) displace(ents []raftpb.Entry) {
-	first := ents[0].Index
+func (g *Group) displace(ents []*raftpb.Entry) {
+	first := ents[0].GetIndex()
 	n := len(g.pending)
 	for n > 0 && g.pending[n-1].index >= first {
 		n--
 	}
 	keep := n
 	for _, pp := range g.pending[n:] {
-		if i := pp.index - first; i < uint64(len(ents)) && ents[i].Term == pp.term {
+		if i := pp.index - first; i < uint64(len(ents)) && ents[i].GetTerm() == pp.term {
 			g.pending[keep] = pp
 			keep++
 		} else {

@@ -8,6 +8,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/spanlite/spanlite/kv/invariant"
 )
@@ -222,72 +223,75 @@ func (g *Group) leave(ctx context.Context, p *Proposal) error {
 
 // propose passes the proposals that were taken from the group's mailbox (g.taken) to Raft, in a single MsgProp. A proposal fails if this
 // replica is not the leader of the proposal's term.
-func (g *Group) propose() {
+func (g *Group) propose() error {
 	if len(g.taken) == 0 {
-		return
+		return nil
 	}
 	st := g.rn.BasicStatus()
-	var ents []raftpb.Entry
+	var ents []*raftpb.Entry
 	batch := g.taken[:0]
 	for _, p := range g.taken {
-		if st.RaftState != raft.StateLeader || uint64(p.Term) != st.Term || g.transferTerm == st.Term {
-			p.finish(0, &NotLeaderError{Group: g.id, Term: Term(st.Term), Leader: g.member(st.Lead)})
+		if st.RaftState != raft.StateLeader || uint64(p.Term) != st.GetTerm() || g.transferTerm == st.GetTerm() {
+			p.finish(0, &NotLeaderError{Group: g.id, Term: Term(st.GetTerm()), Leader: g.member(st.Lead)})
 			continue
 		}
-		e := raftpb.Entry{Type: raftpb.EntryNormal, Data: p.Data}
-		if invariant.Mutated(invariant.EarlyAck) {
-			e.Data = append([]byte(nil), p.Data...)
-		}
+		e := &raftpb.Entry{Data: p.Data}
 		if p.changes != nil {
 			if err := g.checkChange(p.changes); err != nil {
 				p.finish(0, err)
 				continue
 			}
-			data, err := marshalChange(encodeChange(p.changes, p.Data))
+			data, err := proto.Marshal(encodeChange(p.changes, p.Data))
 			if err != nil {
 				p.finish(0, err)
 				continue
 			}
 			g.changing = true
-			e.Type, e.Data = raftpb.EntryConfChangeV2, data
+			e.Type, e.Data = new(raftpb.EntryConfChangeV2), data
 		}
 		ents = append(ents, e)
 		batch = append(batch, p)
 	}
 	if len(ents) == 0 {
-		return
+		return nil
 	}
-	// Raft sets the index and term of each entry in ents.
-	err := g.rn.Step(raftpb.Message{Type: raftpb.MsgProp, From: uint64(g.replica), Entries: ents})
-	for i, p := range batch {
-		refused := p.changes != nil && ents[i].Type != raftpb.EntryConfChangeV2
-		if p.changes != nil && (err != nil || refused) {
-			g.changing = false
+	if g.rn.Step(&raftpb.Message{Type: new(raftpb.MsgProp), From: new(uint64(g.replica)), Entries: ents}) != nil {
+		for _, p := range batch {
+			g.changing = g.changing && p.changes == nil
+			p.finish(0, &NotLeaderError{Group: g.id, Term: Term(st.GetTerm()), Leader: g.member(st.Lead)})
 		}
-		switch {
-		case err != nil:
-			p.finish(0, &NotLeaderError{Group: g.id, Term: Term(st.Term), Leader: g.member(st.Lead)})
-		case refused:
-			// Raft permits only one unapplied membership change, and one from an earlier term is not applied yet. So Raft has replaced the
-			// new change with an empty entry.
-			p.finish(0, ErrChangePending)
-		case p.changes == nil && !g.alone() && invariant.Mutated(invariant.EarlyAck):
-			p.finish(Index(ents[i].Index), nil)
-		default:
-			g.pending = append(g.pending, pendingProposal{index: ents[i].Index, term: ents[i].Term, p: p})
-			if p.Appended != nil {
-				p.Appended()
-			}
-			if p.Routine && p.changes == nil {
-				g.notices.proposed(ents[i].Index)
-			}
-		}
+		return nil
 	}
-	if err == nil {
-		g.h.cfg.Metrics.Proposals.Add(int64(len(batch)))
+	// Raft has appended copies of the entries, with their indexes and terms. These copies are now the last entries of its log.
+	rd := g.rn.Ready()
+	for i, e := range rd.Entries[len(rd.Entries)-len(ents):] {
+		g.appendedProposal(batch[i], e)
 	}
-	if err == nil && !g.alone() {
+	g.h.cfg.Metrics.Proposals.Add(int64(len(batch)))
+	if !g.alone() {
 		// Start the group's timer, because Raft needs ticks to resend lost appends.
 		g.h.wake(g)
+	}
+	return g.handleReady(rd)
+}
+
+// appendedProposal records that Raft has appended the entry e for the proposal p.
+func (g *Group) appendedProposal(p *Proposal, e *raftpb.Entry) {
+	switch {
+	case p.changes != nil && e.GetType() != raftpb.EntryConfChangeV2:
+		// Raft permits only one unapplied membership change, and one from an earlier term is not applied yet. So Raft has replaced the
+		// new change with an empty entry.
+		g.changing = false
+		p.finish(0, ErrChangePending)
+	case p.changes == nil && !g.alone() && invariant.Mutated(invariant.EarlyAck):
+		p.finish(Index(e.GetIndex()), nil)
+	default:
+		g.pending = append(g.pending, pendingProposal{index: e.GetIndex(), term: e.GetTerm(), p: p})
+		if p.Appended != nil {
+			p.Appended()
+		}
+		if p.Routine && p.changes == nil {
+			g.notices.proposed(e.GetIndex())
+		}
 	}
 }

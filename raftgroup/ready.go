@@ -14,49 +14,8 @@ import (
 // entries. It does not wait for the log to be durable. See deliver.
 func (g *Group) processReady() error {
 	for g.rn.HasReady() {
-		rd := g.rn.Ready()
-		if rd.SoftState != nil || !raft.IsEmptyHardState(rd.HardState) {
-			g.noteState()
-		}
-		var toAppend, toApply *raftpb.Message
-		var votes []raftpb.Message
-		for i := range rd.Messages {
-			m := &rd.Messages[i]
-			switch m.Type {
-			case raftpb.MsgStorageAppend:
-				toAppend = m
-			case raftpb.MsgStorageApply:
-				toApply = m
-			case raftpb.MsgVote:
-				votes = append(votes, *m)
-			case raftpb.MsgAppResp, raftpb.MsgVoteResp:
-				invariant.Failf("raftgroup: %v: a %v does not wait for the log (I1)", g.id, m.Type)
-			default:
-				// These messages may be sent before the local sync, because Raft itself delays those that must wait for the log. So the
-				// leader writes its log in parallel with its followers (Ongaro's thesis, section 10.2.1).
-				if !g.holdBack(m) {
-					g.send(m)
-				}
-			}
-		}
-		if toAppend != nil {
-			if err := g.append(toAppend); err != nil {
-				return err
-			}
-		}
-		if votes != nil {
-			// Send vote requests only after the log is durable, although Raft permits sending them at once. Otherwise a candidate could
-			// announce that its log ends at entry 50, crash, and restart without that entry. The votes that it had won with entry 50 could
-			// then still elect it.
-			g.afterSync(votes, nil)
-		}
-		if toApply != nil {
-			if err := g.apply(toApply.Entries); err != nil {
-				return err
-			}
-			for i := range toApply.Responses {
-				_ = g.rn.Step(toApply.Responses[i])
-			}
+		if err := g.handleReady(g.rn.Ready()); err != nil {
+			return err
 		}
 	}
 	if g.fortify.ask {
@@ -71,13 +30,60 @@ func (g *Group) processReady() error {
 	return nil
 }
 
+// handleReady processes one Ready struct.
+func (g *Group) handleReady(rd raft.Ready) error {
+	if rd.SoftState != nil || !raft.IsEmptyHardState(rd.HardState) {
+		g.noteState()
+	}
+	var toAppend, toApply *raftpb.Message
+	var votes []*raftpb.Message
+	for _, m := range rd.Messages {
+		switch m.GetType() {
+		case raftpb.MsgStorageAppend:
+			toAppend = m
+		case raftpb.MsgStorageApply:
+			toApply = m
+		case raftpb.MsgVote:
+			votes = append(votes, m)
+		case raftpb.MsgAppResp, raftpb.MsgVoteResp:
+			invariant.Failf("raftgroup: %v: a %v does not wait for the log (I1)", g.id, m.GetType())
+		default:
+			// These messages may be sent before the local sync, because Raft itself delays those that must wait for the log. So the
+			// leader writes its log in parallel with its followers (Ongaro's thesis, section 10.2.1).
+			if !g.holdBack(m) {
+				g.send(m)
+			}
+		}
+	}
+	if toAppend != nil {
+		if err := g.append(toAppend); err != nil {
+			return err
+		}
+	}
+	if votes != nil {
+		// Send vote requests only after the log is durable, although Raft permits sending them at once. Otherwise a candidate could
+		// announce that its log ends at entry 50, crash, and restart without that entry. The votes that it had won with entry 50 could
+		// then still elect it.
+		g.afterSync(votes, nil)
+	}
+	if toApply != nil {
+		if err := g.apply(toApply.Entries); err != nil {
+			return err
+		}
+		for _, m := range toApply.Responses {
+			_ = g.rn.Step(m)
+		}
+	}
+	return nil
+}
+
 // append writes entries, the hard state or a Raft snapshot to the log, without a sync. Messages that must wait for the sync are
 // passed to afterSync.
 func (g *Group) append(m *raftpb.Message) error {
 	st := g.log.State()
 	hs := st.Hard
-	if hard := (raftpb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}); !raft.IsEmptyHardState(hard) {
-		hs = logstore.HardState{Term: hard.Term, Vote: hard.Vote, Commit: hard.Commit}
+	if hard := (logstore.HardState{Term: m.GetTerm(), Vote: m.GetVote(), Commit: m.GetCommit()}); hard != (logstore.HardState{}) {
+		hs = hard
 	}
 	switch {
 	case m.Snapshot != nil:
@@ -114,12 +120,12 @@ func (g *Group) noteState() {
 		st.RaftState == raft.StateCandidate && g.state != raft.StateCandidate && g.state != raft.StatePreCandidate {
 		g.h.cfg.Metrics.Campaigns.Add(1)
 	}
-	changed := st.RaftState != g.state || st.Lead != g.lead || st.Term != g.term
-	if st.Term != g.term {
+	changed := st.RaftState != g.state || st.Lead != g.lead || st.GetTerm() != g.term
+	if st.GetTerm() != g.term {
 		g.ownTermApplied = false
-		g.fortify.newTerm(st.Term)
+		g.fortify.newTerm(st.GetTerm())
 	}
-	if st.RaftState == raft.StateLeader && (g.state != raft.StateLeader || st.Term != g.term) {
+	if st.RaftState == raft.StateLeader && (g.state != raft.StateLeader || st.GetTerm() != g.term) {
 		g.h.cfg.Metrics.ElectionsWon.Add(1)
 		// This replica has won an election, so its lease starts now. Its clock has already moved past the clocks that the voters sent with
 		// their votes. So the start is above all timestamps that earlier leaders have served (I7).
@@ -131,10 +137,10 @@ func (g *Group) noteState() {
 	if st.RaftState != raft.StateLeader {
 		g.changing = false
 	}
-	if st.Lead != 0 && (st.Lead != g.lead || st.Term != g.term) {
+	if st.Lead != 0 && (st.Lead != g.lead || st.GetTerm() != g.term) {
 		g.fortify.failover, g.fortify.held = 0, nil
 	}
-	g.state, g.lead, g.term = st.RaftState, st.Lead, st.Term
+	g.state, g.lead, g.term = st.RaftState, st.Lead, st.GetTerm()
 	if changed {
 		g.releaseSuperseded()
 		g.publish()

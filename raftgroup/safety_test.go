@@ -89,9 +89,9 @@ func openRecorded(t *testing.T, r *recorder) (*Host, *Group, *listMachine) {
 }
 
 // deliver processes a raft message as if another replica had sent it.
-func deliver(t *testing.T, g *Group, from ReplicaID, m raftpb.Message) {
+func deliver(t *testing.T, g *Group, from ReplicaID, m *raftpb.Message) {
 	t.Helper()
-	m.From, m.To = uint64(from), 1
+	m.From, m.To = new(uint64(from)), new(uint64(1))
 	inTurn(t, g, func() {
 		g.receive(&inbound{from: Member{Replica: from, Store: StoreID(from)}, to: 1, kind: kindRaft, raft: m})
 	})
@@ -103,10 +103,10 @@ func elect(t *testing.T, h *Host, g *Group) {
 	t.Helper()
 	g.Campaign()
 	g.awaitIdle()
-	term := g.rn.BasicStatus().Term
-	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgPreVoteResp, Term: term + 1})
-	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgVoteResp, Term: term + 1})
-	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgAppResp, Term: term + 1, Index: uint64(InitialIndex) + 1})
+	term := g.rn.BasicStatus().GetTerm()
+	deliver(t, g, 2, &raftpb.Message{Type: new(raftpb.MsgPreVoteResp), Term: new(term + 1)})
+	deliver(t, g, 2, &raftpb.Message{Type: new(raftpb.MsgVoteResp), Term: new(term + 1)})
+	deliver(t, g, 2, &raftpb.Message{Type: new(raftpb.MsgAppResp), Term: new(term + 1), Index: new(uint64(InitialIndex) + 1)})
 	grant(h, 2, h.liveness.EpochFor(2), h.cfg.Clock.Now().Add(time.Hour))
 	inTurn(t, g, func() {
 		g.receive(&inbound{from: Member{Replica: 2, Store: 2}, to: 1, kind: kindFortify,
@@ -123,7 +123,7 @@ func TestLeaseEndsBeforeVote(t *testing.T) {
 	r := &recorder{}
 	var heldAtVote atomic.Bool
 	r.onSend = func(in inbound) {
-		if in.kind == kindRaft && in.raft.Type == raftpb.MsgVoteResp && !in.raft.Reject {
+		if in.kind == kindRaft && in.raft.GetType() == raftpb.MsgVoteResp && !in.raft.GetReject() {
 			heldAtVote.Store(g.Load().Lease().Held)
 		}
 	}
@@ -131,8 +131,10 @@ func TestLeaseEndsBeforeVote(t *testing.T) {
 	g.Store(group)
 	elect(t, h, group)
 	term := uint64(group.Lease().Term)
-	deliver(t, group, 3, raftpb.Message{Type: raftpb.MsgVote, Term: term + 1, LogTerm: term, Index: uint64(InitialIndex) + 1, Context: campaignTransfer})
-	require.True(t, r.has(func(in inbound) bool { return in.raft.Type == raftpb.MsgVoteResp && in.to == 3 && !in.raft.Reject }))
+	deliver(t, group, 3, &raftpb.Message{Type: new(raftpb.MsgVote), Term: new(term + 1), LogTerm: new(term), Index: new(uint64(InitialIndex) + 1), Context: campaignTransfer})
+	require.True(t, r.has(func(in inbound) bool {
+		return in.raft.GetType() == raftpb.MsgVoteResp && in.to == 3 && !in.raft.GetReject()
+	}))
 	require.False(t, heldAtVote.Load())
 }
 
@@ -143,12 +145,12 @@ func TestLeaderWithLeaseIgnoresCandidates(t *testing.T) {
 	elect(t, h, g)
 	term := uint64(g.Lease().Term)
 	for _, typ := range []raftpb.MessageType{raftpb.MsgPreVote, raftpb.MsgVote} {
-		deliver(t, g, 3, raftpb.Message{Type: typ, Term: term + 1, LogTerm: term, Index: 100})
+		deliver(t, g, 3, &raftpb.Message{Type: new(typ), Term: new(term + 1), LogTerm: new(term), Index: new(uint64(100))})
 	}
 	require.True(t, g.Lease().Held)
 	require.Equal(t, Term(term), g.Lease().Term)
 	// A replica that was removed and does not know it gets an answer.
-	deliver(t, g, 9, raftpb.Message{Type: raftpb.MsgPreVote, Term: term + 1, LogTerm: term, Index: 100})
+	deliver(t, g, 9, &raftpb.Message{Type: new(raftpb.MsgPreVote), Term: new(term + 1), LogTerm: new(term), Index: new(uint64(100))})
 	require.True(t, r.has(func(in inbound) bool { return in.kind == kindGone && in.to == 9 }))
 }
 
@@ -159,20 +161,20 @@ func TestPromiseOutlivesTerm(t *testing.T) {
 	h, g, _ := openRecorded(t, r)
 	term := uint64(InitialTerm) + 1
 	heartbeatFrom(h, 2, 1)
-	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgHeartbeat, Term: term})
+	deliver(t, g, 2, &raftpb.Message{Type: new(raftpb.MsgHeartbeat), Term: new(term)})
 	inTurn(t, g, func() {
 		g.receive(&inbound{from: Member{Replica: 2, Store: 2}, to: 1, kind: kindFortify, fort: fortifyMessage{term: term, epoch: 1}})
 		require.True(t, g.fortified())
 	})
-	deliver(t, g, 3, raftpb.Message{Type: raftpb.MsgPreVoteResp, Term: term + 1, Reject: true})
+	deliver(t, g, 3, &raftpb.Message{Type: new(raftpb.MsgPreVoteResp), Term: new(term + 1), Reject: new(true)})
 	inTurn(t, g, func() {
-		require.Equal(t, term+1, g.rn.BasicStatus().Term)
+		require.Equal(t, term+1, g.rn.BasicStatus().GetTerm())
 		require.True(t, g.fortified())
 	})
-	deliver(t, g, 3, raftpb.Message{Type: raftpb.MsgVote, Term: term + 1, LogTerm: term, Index: 100})
-	require.False(t, r.has(func(in inbound) bool { return in.raft.Type == raftpb.MsgVoteResp }))
+	deliver(t, g, 3, &raftpb.Message{Type: new(raftpb.MsgVote), Term: new(term + 1), LogTerm: new(term), Index: new(uint64(100))})
+	require.False(t, r.has(func(in inbound) bool { return in.raft.GetType() == raftpb.MsgVoteResp }))
 	// The other replicas have elected a new leader.
-	deliver(t, g, 3, raftpb.Message{Type: raftpb.MsgHeartbeat, Term: term + 1})
+	deliver(t, g, 3, &raftpb.Message{Type: new(raftpb.MsgHeartbeat), Term: new(term + 1)})
 	inTurn(t, g, func() { require.False(t, g.fortified()) })
 }
 
@@ -181,7 +183,7 @@ func TestPromiseEndsAsLeaderLetsGo(t *testing.T) {
 	h, g, _ := openRecorded(t, &recorder{})
 	term := uint64(InitialTerm) + 1
 	heartbeatFrom(h, 2, 1)
-	deliver(t, g, 2, raftpb.Message{Type: raftpb.MsgHeartbeat, Term: term})
+	deliver(t, g, 2, &raftpb.Message{Type: new(raftpb.MsgHeartbeat), Term: new(term)})
 	fortify := func(from ReplicaID, m fortifyMessage) {
 		inTurn(t, g, func() {
 			g.receive(&inbound{from: Member{Replica: from, Store: StoreID(from)}, to: 1, kind: kindFortify, fort: m})
@@ -205,14 +207,14 @@ func TestReplacedEntryMayBeCommitted(t *testing.T) {
 		p.begin(nil)
 		inTurn(t, g, func() {
 			g.pending = append(g.pending, pendingProposal{index: 11, term: 7, p: p})
-			g.displace([]raftpb.Entry{{Index: 11, Term: 8}})
+			g.displace([]*raftpb.Entry{{Index: new(uint64(11)), Term: new(uint64(8))}})
 			require.Empty(t, g.pending)
 			require.False(t, p.done.Load(), "decided too early: %v", p.err)
-			final := raftpb.Entry{Index: 11, Term: 9, Data: []byte("y")}
+			final := &raftpb.Entry{Index: new(uint64(11)), Term: new(uint64(9)), Data: []byte("y")}
 			if survives {
-				final = raftpb.Entry{Index: 11, Term: 7, Data: []byte("x")}
+				final = &raftpb.Entry{Index: new(uint64(11)), Term: new(uint64(7)), Data: []byte("x")}
 			}
-			require.NoError(t, g.applyRun([]raftpb.Entry{final}, nil))
+			require.NoError(t, g.applyRun([]*raftpb.Entry{final}, nil))
 			require.True(t, p.done.Load())
 			require.Empty(t, g.displaced)
 		})
@@ -235,7 +237,7 @@ func TestWaiterStaysDuringApply(t *testing.T) {
 	m.mu.Lock()
 	require.True(t, g.call(func() {
 		g.pending = append(g.pending, pendingProposal{index: 11, term: 7, p: p})
-		if err := g.applyRun([]raftpb.Entry{{Index: 11, Term: 7, Data: p.Data}}, nil); err != nil {
+		if err := g.applyRun([]*raftpb.Entry{{Index: new(uint64(11)), Term: new(uint64(7)), Data: p.Data}}, nil); err != nil {
 			t.Error(err)
 		}
 	}))
@@ -284,7 +286,7 @@ func TestOneSnapshotForEachFollower(t *testing.T) {
 	cancelled := false
 	var err error
 	inTurn(t, g, func() {
-		to, m := Member{Replica: 3, Store: 3}, &raftpb.Message{To: 3}
+		to, m := Member{Replica: 3, Store: 3}, &raftpb.Message{To: new(uint64(3))}
 		g.startSnapshot(to, m)
 		first, cancel := g.outgoing[3], g.outgoing[3].cancel
 		first.cancel = func() { cancelled = true; cancel() }
@@ -306,7 +308,7 @@ func TestDivergentTailAfterSnapshot(t *testing.T) {
 	defer h.Close()
 	require.NoError(t, h.Prepare(testGroup, 1))
 	lg := h.log.Group(testGroup)
-	lg.Append(logstore.HardState{Term: 7, Commit: 10}, []raftpb.Entry{{Index: 11, Term: 7}, {Index: 12, Term: 7}, {Index: 13, Term: 7}})
+	lg.Append(logstore.HardState{Term: 7, Commit: 10}, []*raftpb.Entry{{Index: new(uint64(11)), Term: new(uint64(7))}, {Index: new(uint64(12)), Term: new(uint64(7))}, {Index: new(uint64(13)), Term: new(uint64(7))}})
 	_, err = h.Open(OpenOptions{Group: testGroup, Replica: 1, Machine: m, Members: []Member{{1, 1, Voter}, {2, 2, Voter}}})
 	require.NoError(t, err)
 	require.Equal(t, uint64(12), lg.Last())
@@ -528,7 +530,7 @@ func TestLogOfRemovedReplica(t *testing.T) {
 	defer h.Close()
 	require.NoError(t, h.Prepare(testGroup, 1))
 	lg := h.log.Group(testGroup)
-	lg.Append(logstore.HardState{Term: 7, Commit: 11}, []raftpb.Entry{{Index: 11, Term: 7}})
+	lg.Append(logstore.HardState{Term: 7, Commit: 11}, []*raftpb.Entry{{Index: new(uint64(11)), Term: new(uint64(7))}})
 	_, err = h.Open(OpenOptions{Group: testGroup, Replica: 4, Machine: m})
 	require.NoError(t, err)
 	require.Zero(t, lg.Last())

@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/raftgroup/transport"
@@ -560,14 +561,14 @@ func (s *scenario) status() {
 	}
 }
 
-func describe(ents []raftpb.Entry) string {
+func describe(ents []*raftpb.Entry) string {
 	var parts []string
 	for _, e := range ents {
 		what := string(e.Data)
 		switch {
-		case e.Type != raftpb.EntryNormal:
-			var cc raftpb.ConfChangeV2
-			if cc.Unmarshal(e.Data) == nil && len(cc.Changes) > 0 {
+		case e.GetType() != raftpb.EntryNormal:
+			cc := new(raftpb.ConfChangeV2)
+			if proto.Unmarshal(e.Data, cc) == nil && len(cc.Changes) > 0 {
 				what = "change"
 			} else {
 				what = "leave-joint"
@@ -575,7 +576,7 @@ func describe(ents []raftpb.Entry) string {
 		case what == "":
 			what = "empty"
 		}
-		parts = append(parts, fmt.Sprintf("%d/%d:%s", e.Term, e.Index, what))
+		parts = append(parts, fmt.Sprintf("%d/%d:%s", e.GetTerm(), e.GetIndex(), what))
 	}
 	return "[" + strings.Join(parts, " ") + "]"
 }
@@ -601,18 +602,18 @@ func describeMessage(b []byte) string {
 		return fmt.Sprintf("not fortified t%d epoch %d", f.term, f.epoch)
 	}
 	m := in.raft
-	out := fmt.Sprintf("%s t%d", strings.TrimPrefix(m.Type.String(), "Msg"), m.Term)
-	switch m.Type {
+	out := fmt.Sprintf("%s t%d", strings.TrimPrefix(m.GetType().String(), "Msg"), m.GetTerm())
+	switch m.GetType() {
 	case raftpb.MsgApp:
-		out += fmt.Sprintf(" after %d/%d %s commit %d", m.LogTerm, m.Index, describe(m.Entries), m.Commit)
+		out += fmt.Sprintf(" after %d/%d %s commit %d", m.GetLogTerm(), m.GetIndex(), describe(m.Entries), m.GetCommit())
 	case raftpb.MsgAppResp:
-		out += fmt.Sprintf(" up to %d", m.Index)
+		out += fmt.Sprintf(" up to %d", m.GetIndex())
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		out += fmt.Sprintf(" with %d/%d %s", m.LogTerm, m.Index, m.Context)
+		out += fmt.Sprintf(" with %d/%d %s", m.GetLogTerm(), m.GetIndex(), m.Context)
 	case raftpb.MsgHeartbeat:
-		out += fmt.Sprintf(" commit %d", m.Commit)
+		out += fmt.Sprintf(" commit %d", m.GetCommit())
 	}
-	if m.Reject {
+	if m.GetReject() {
 		out += " rejected"
 	}
 	return strings.TrimSpace(out)

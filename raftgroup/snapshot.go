@@ -71,12 +71,12 @@ func (g *Group) startSnapshot(to Member, m *raftpb.Message) {
 	}
 	src, err := g.machine.CreateSnapshot()
 	if err != nil {
-		g.rn.ReportSnapshot(m.To, raft.SnapshotFailure)
+		g.rn.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
 		return
 	}
 	meta := src.Meta()
 	meta.Group, meta.Members = g.id, append([]Member(nil), g.members...)
-	from, term := g.self(), m.Term
+	from, term := g.self(), m.GetTerm()
 	started := g.h.background(func(ctx context.Context) {
 		defer src.Close()
 		ctx, cancel := context.WithCancel(ctx)
@@ -405,10 +405,10 @@ func (g *Group) receiveSnapshot(in *inbound) {
 	}
 	defer release()
 	g.incoming = r
-	err = g.rn.Step(raftpb.Message{
-		Type: raftpb.MsgSnap, From: uint64(r.from.Replica), To: uint64(g.replica), Term: r.term,
-		Snapshot: &raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{
-			ConfState: confStateOf(r.meta.Members), Index: uint64(r.meta.Index), Term: uint64(r.meta.Term),
+	err = g.rn.Step(&raftpb.Message{
+		Type: new(raftpb.MsgSnap), From: new(uint64(r.from.Replica)), To: new(uint64(g.replica)), Term: new(r.term),
+		Snapshot: &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+			ConfState: confStateOf(r.meta.Members), Index: new(uint64(r.meta.Index)), Term: new(uint64(r.meta.Term)),
 		}},
 	})
 	if err == nil {
@@ -426,8 +426,8 @@ func (g *Group) receiveSnapshot(in *inbound) {
 // the log. If the process crashes in between, the log is behind the state, and newGroup repairs it.
 func (g *Group) installSnapshot(snap *raftpb.Snapshot, hs logstore.HardState) error {
 	r := g.incoming
-	if r == nil || uint64(r.meta.Index) != snap.Metadata.Index {
-		return fmt.Errorf("raftgroup: no Raft snapshot for index %d", snap.Metadata.Index)
+	if r == nil || uint64(r.meta.Index) != snap.Metadata.GetIndex() {
+		return fmt.Errorf("raftgroup: no Raft snapshot for index %d", snap.Metadata.GetIndex())
 	}
 	if err := g.machine.ApplySnapshot(r.meta, r.files); err != nil {
 		return fmt.Errorf("install Raft snapshot at %d: %w", r.meta.Index, err)

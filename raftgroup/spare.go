@@ -71,6 +71,6 @@ func (r *race) isSpare(members []Member, id uint64) bool {
 // non-urgent entries (Proposal.Routine) to a follower that the leader does not need for a quorum.
 func (g *Group) mayWait(m *raftpb.Message) bool {
 	n := &g.notices
-	return m.Type == raftpb.MsgApp && len(m.Entries) > 0 && n.race.isSpare(g.members, m.To) &&
-		n.routineAfter <= m.Index && m.Index+uint64(len(m.Entries)) <= n.routineTo && g.transferTerm != g.term
+	return m.GetType() == raftpb.MsgApp && len(m.Entries) > 0 && n.race.isSpare(g.members, m.GetTo()) &&
+		n.routineAfter <= m.GetIndex() && m.GetIndex()+uint64(len(m.Entries)) <= n.routineTo && g.transferTerm != g.term
 }

@@ -25,8 +25,8 @@ func (g *Group) status() Status {
 	st := g.rn.Status()
 	applied, _ := g.machine.AppliedIndex()
 	s := Status{
-		Group: g.id, Replica: g.replica, Term: Term(st.Term), Leader: g.member(st.Lead),
-		Commit: Index(st.Commit), Applied: applied, First: Index(g.log.First()), Last: Index(g.log.Last()),
+		Group: g.id, Replica: g.replica, Term: Term(st.GetTerm()), Leader: g.member(st.Lead),
+		Commit: Index(st.GetCommit()), Applied: applied, First: Index(g.log.First()), Last: Index(g.log.Last()),
 		LogBytes: g.log.Bytes(), Members: slices.Clone(g.members), Lease: g.Lease(), Asleep: !g.h.awake.has(g), Pending: len(g.pending),
 	}
 	lastTerm, _ := g.log.Term(uint64(s.Last))
@@ -48,7 +48,7 @@ func (g *Group) status() Status {
 			continue
 		}
 		m := g.member(id)
-		f := FollowerStatus{Member: m, Match: Index(pr.Match), Fortified: g.fortify.has(ReplicaID(id), st.Term)}
+		f := FollowerStatus{Member: m, Match: Index(pr.Match), Fortified: g.fortify.has(ReplicaID(id), st.GetTerm())}
 		switch pr.State.String() {
 		case "StateProbe":
 			f.State = "probe"

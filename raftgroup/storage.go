@@ -6,6 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/spanlite/spanlite/raftgroup/logstore"
 )
@@ -18,15 +19,15 @@ type groupStorage struct {
 var _ raft.Storage = groupStorage{}
 
 // InitialState implements raft.Storage.
-func (s groupStorage) InitialState() (raftpb.HardState, raftpb.ConfState, error) {
+func (s groupStorage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
 	st := s.g.log.State()
-	return raftpb.HardState{Term: st.Hard.Term, Vote: st.Hard.Vote, Commit: st.Hard.Commit}, confStateOf(s.g.members), nil
+	return &raftpb.HardState{Term: new(st.Hard.Term), Vote: new(st.Hard.Vote), Commit: new(st.Hard.Commit)}, confStateOf(s.g.members), nil
 }
 
 // Entries implements raft.Storage. Raft reads already applied entries only to catch up a follower that is behind, and this traffic is
 // rate-limited (throttle.go). While the limit demands a pause, Entries returns no entries. Raft asks again with the next proposal or
 // heartbeat.
-func (s groupStorage) Entries(lo, hi, maxSize uint64) ([]raftpb.Entry, error) {
+func (s groupStorage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 	g := s.g
 	applied, _ := g.machine.AppliedIndex()
 	throttled := lo <= uint64(applied) && g.transferTerm != g.term && !g.h.degraded(g.members)
@@ -36,8 +37,8 @@ func (s groupStorage) Entries(lo, hi, maxSize uint64) ([]raftpb.Entry, error) {
 	ents, err := g.log.Entries(nil, lo, hi, maxSize)
 	if throttled {
 		size := 0
-		for i := range ents {
-			size += ents[i].Size()
+		for _, e := range ents {
+			size += proto.Size(e)
 		}
 		g.h.throttle.charge(oldEntries, size, false)
 	}
@@ -58,13 +59,13 @@ func (s groupStorage) FirstIndex() (uint64, error) { return s.g.log.First(), nil
 
 // Snapshot implements raft.Storage. It returns only the metadata: the applied index, its term and the configuration. The real Raft snapshot
 // is created later, when Raft's MsgSnap is sent (snapshot.go).
-func (s groupStorage) Snapshot() (raftpb.Snapshot, error) {
+func (s groupStorage) Snapshot() (*raftpb.Snapshot, error) {
 	index, term := s.g.machine.AppliedIndex()
 	if index == 0 {
-		return raftpb.Snapshot{}, raft.ErrSnapshotTemporarilyUnavailable
+		return nil, raft.ErrSnapshotTemporarilyUnavailable
 	}
-	return raftpb.Snapshot{Metadata: raftpb.SnapshotMetadata{
-		ConfState: confStateOf(s.g.members), Index: uint64(index), Term: uint64(term),
+	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+		ConfState: confStateOf(s.g.members), Index: new(uint64(index)), Term: new(uint64(term)),
 	}}, nil
 }
 

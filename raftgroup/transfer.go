@@ -60,7 +60,7 @@ func (g *Group) TransferLeader(ctx context.Context, to ReplicaID) error {
 func (g *Group) beginTransfer(to ReplicaID) error {
 	st := g.rn.BasicStatus()
 	if st.RaftState != raft.StateLeader {
-		return &NotLeaderError{Group: g.id, Term: Term(st.Term), Leader: g.member(st.Lead)}
+		return &NotLeaderError{Group: g.id, Term: Term(st.GetTerm()), Leader: g.member(st.Lead)}
 	}
 	target := slices.IndexFunc(g.members, func(m Member) bool { return m.Replica == to && m.isVoter() })
 	if target < 0 || to == g.replica {
@@ -79,7 +79,7 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 	}
 	// Give up the lease before Raft tells the target to campaign. That message carries a reading of this store's clock, which is then above
 	// all timestamps that this replica has served. The target starts its lease above that reading, so the two leases do not overlap.
-	g.transferTerm, g.ticksInTransfer = st.Term, 0
+	g.transferTerm, g.ticksInTransfer = st.GetTerm(), 0
 	g.publish()
 	g.sendNotices()
 	g.rn.TransferLeader(uint64(to))
@@ -104,10 +104,10 @@ func (h *Host) transferTicks() int {
 // the old term, so it needs a new term to get one.
 func (g *Group) campaignAgain(term uint64) {
 	st := g.rn.BasicStatus()
-	if st.RaftState == raft.StateLeader && st.Term == term {
+	if st.RaftState == raft.StateLeader && st.GetTerm() == term {
 		// Raft does not let a leader campaign. So first make this replica step down, by passing it a made-up append response with a higher
 		// term.
-		_ = g.rn.Step(raftpb.Message{Type: raftpb.MsgAppResp, From: uint64(g.replica), To: uint64(g.replica), Term: term + 1})
+		_ = g.rn.Step(&raftpb.Message{Type: new(raftpb.MsgAppResp), From: new(uint64(g.replica)), To: new(uint64(g.replica)), Term: new(term + 1)})
 		_ = g.rn.Campaign()
 	}
 }

@@ -235,8 +235,11 @@ func (g *Group) step(calls []boxCall, tick bool, syncErr error) {
 	if tick {
 		g.tick()
 	}
-	g.propose()
-	if err := g.processReady(); err != nil {
+	err := g.propose()
+	if err == nil {
+		err = g.processReady()
+	}
+	if err != nil {
 		g.fail(err)
 	}
 }

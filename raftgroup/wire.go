@@ -6,6 +6,8 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
+
+	"github.com/spanlite/spanlite/raftgroup/logstore"
 )
 
 type trackerProgress = tracker.Progress
@@ -85,21 +87,20 @@ func (o *outbound) AppendTo(b []byte) []byte {
 	case kindRaft:
 		m := o.raft
 		reject := byte(0)
-		if m.Reject {
+		if m.GetReject() {
 			reject = 1
 		}
-		b = append(b, byte(m.Type), reject)
-		for _, v := range [...]uint64{m.Term, m.LogTerm, m.Index, m.Commit, m.RejectHint} {
+		b = append(b, byte(m.GetType()), reject)
+		for _, v := range [...]uint64{m.GetTerm(), m.GetLogTerm(), m.GetIndex(), m.GetCommit(), m.GetRejectHint()} {
 			b = le.AppendUint64(b, v)
 		}
 		b = le.AppendUint32(b, uint32(len(m.Context)))
 		b = append(b, m.Context...)
 		b = le.AppendUint32(b, uint32(len(m.Entries)))
-		for i := range m.Entries {
-			e := &m.Entries[i]
-			b = le.AppendUint64(b, e.Term)
-			b = le.AppendUint64(b, e.Index)
-			b = append(b, byte(e.Type))
+		for _, e := range m.Entries {
+			b = le.AppendUint64(b, e.GetTerm())
+			b = le.AppendUint64(b, e.GetIndex())
+			b = append(b, byte(e.GetType()))
 			b = le.AppendUint32(b, uint32(len(e.Data)))
 			b = append(b, e.Data...)
 		}
@@ -150,13 +151,15 @@ func decodeMessage(b []byte) (group GroupID, in inbound, err error) {
 	if len(b) < 46 {
 		return 0, in, bad
 	}
-	m := &in.raft
+	m := new(raftpb.Message)
+	in.raft = m
 	if _, known := raftpb.MessageType_name[int32(b[0])]; !known {
 		return 0, in, bad
 	}
-	m.Type, m.Reject = raftpb.MessageType(b[0]), b[1] != 0
-	m.Term, m.LogTerm, m.Index, m.Commit, m.RejectHint = le.Uint64(b[2:]), le.Uint64(b[10:]), le.Uint64(b[18:]), le.Uint64(b[26:]), le.Uint64(b[34:])
-	m.From, m.To = uint64(in.from.Replica), uint64(in.to)
+	m.Type, m.Reject = new(raftpb.MessageType(b[0])), new(b[1] != 0)
+	// The numbers of a message are pointers. One array serves all of them, to save allocations.
+	v := [...]uint64{le.Uint64(b[2:]), le.Uint64(b[10:]), le.Uint64(b[18:]), le.Uint64(b[26:]), le.Uint64(b[34:]), uint64(in.from.Replica), uint64(in.to)}
+	m.Term, m.LogTerm, m.Index, m.Commit, m.RejectHint, m.From, m.To = &v[0], &v[1], &v[2], &v[3], &v[4], &v[5], &v[6]
 	n := int(le.Uint32(b[42:]))
 	b = b[46:]
 	if n > len(b) || len(b)-n < 4 {
@@ -171,17 +174,17 @@ func decodeMessage(b []byte) (group GroupID, in inbound, err error) {
 		return 0, in, bad
 	}
 	if count > 0 {
-		m.Entries = make([]raftpb.Entry, count)
+		m.Entries = make([]*raftpb.Entry, count)
 	}
 	for i := range m.Entries {
 		if len(b) < 21 {
 			return 0, in, bad
 		}
-		e := &m.Entries[i]
-		e.Term, e.Index, e.Type = le.Uint64(b), le.Uint64(b[8:]), raftpb.EntryType(b[16])
+		e := logstore.NewEntry(le.Uint64(b), le.Uint64(b[8:]), raftpb.EntryType(b[16]))
+		m.Entries[i] = e
 		size := int(le.Uint32(b[17:]))
 		b = b[21:]
-		if size > len(b) || e.Type > raftpb.EntryConfChangeV2 {
+		if size > len(b) || e.GetType() > raftpb.EntryConfChangeV2 {
 			return 0, in, bad
 		}
 		if size > 0 {

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/encoding/prototext"
+	"google.golang.org/protobuf/proto"
 )
 
 // These tests check the decoders of messages from other stores. Encoding and decoding must give the same message, and no input
@@ -12,16 +14,28 @@ import (
 
 func wireMessages() []outbound {
 	from := Member{Replica: 2, Store: 3}
+	// message sets all numbers, as decodeMessage does, and then those in text.
+	message := func(text string) *raftpb.Message {
+		m := new(raftpb.Message)
+		for _, text := range []string{"from: 2 to: 1 term: 9 logTerm: 0 index: 0 commit: 0 reject: false rejectHint: 0", text} {
+			fields := new(raftpb.Message)
+			if err := prototext.Unmarshal([]byte(text), fields); err != nil {
+				panic(err)
+			}
+			proto.Merge(m, fields)
+		}
+		return m
+	}
 	return []outbound{
 		{group: 7, from: from, to: 1, kind: kindGone},
 		{group: 7, from: from, to: 1, kind: kindFortify, fort: fortifyMessage{term: 9, epoch: 4}},
 		{group: 7, from: from, to: 1, kind: kindFortify, fort: fortifyMessage{response: true, ok: true, term: 9, epoch: 4}},
 		{group: 7, from: from, to: 1, kind: kindFortify, fort: fortifyMessage{letGo: true, term: 9}},
-		{group: 7, from: from, to: 1, kind: kindRaft, raft: &raftpb.Message{Type: raftpb.MsgHeartbeat, From: 2, To: 1, Term: 9, Commit: 8}},
-		{group: 7, from: from, to: 1, kind: kindRaft, raft: &raftpb.Message{Type: raftpb.MsgVote, From: 2, To: 1, Term: 9, LogTerm: 8, Index: 7, Context: campaignTransfer}},
-		{group: 7, from: from, to: 1, kind: kindRaft, raft: &raftpb.Message{Type: raftpb.MsgAppResp, From: 2, To: 1, Term: 9, Reject: true, RejectHint: 5}},
-		{group: 1 << 60, from: from, to: 1, kind: kindRaft, raft: &raftpb.Message{Type: raftpb.MsgApp, From: 2, To: 1, Term: 9, LogTerm: 8, Index: 7, Commit: 6,
-			Entries: []raftpb.Entry{{Term: 9, Index: 8, Data: []byte("data")}, {Term: 9, Index: 9}, {Term: 9, Index: 10, Type: raftpb.EntryConfChangeV2, Data: []byte{1}}}}},
+		{group: 7, from: from, to: 1, kind: kindRaft, raft: message(`type: MsgHeartbeat commit: 8`)},
+		{group: 7, from: from, to: 1, kind: kindRaft, raft: message(`type: MsgVote logTerm: 8 index: 7 context: "CampaignTransfer"`)},
+		{group: 7, from: from, to: 1, kind: kindRaft, raft: message(`type: MsgAppResp reject: true rejectHint: 5`)},
+		{group: 1 << 60, from: from, to: 1, kind: kindRaft, raft: message(`type: MsgApp logTerm: 8 index: 7 commit: 6 entries: [
+			{Term: 9 Index: 8 Type: EntryNormal Data: "data"}, {Term: 9 Index: 9 Type: EntryNormal}, {Term: 9 Index: 10 Type: EntryConfChangeV2 Data: "x"}]`)},
 	}
 }
 
@@ -38,7 +52,7 @@ func TestWireRoundTrip(t *testing.T) {
 		require.Equal(t, o.fort, in.fort)
 		require.Equal(t, len(b), in.size)
 		if o.raft != nil {
-			require.Equal(t, *o.raft, in.raft)
+			require.True(t, proto.Equal(o.raft, in.raft), "sent %v, received %v", o.raft, in.raft)
 		}
 		for n := range b {
 			_, _, err := decodeMessage(b[:n])
@@ -56,7 +70,7 @@ func FuzzDecodeMessage(f *testing.F) {
 		if err != nil || in.kind != kindRaft {
 			return
 		}
-		out := outbound{group: group, from: in.from, to: in.to, kind: in.kind, raft: &in.raft}
+		out := outbound{group: group, from: in.from, to: in.to, kind: in.kind, raft: in.raft}
 		again, in2, err := decodeMessage(out.AppendTo(nil))
 		require.NoError(t, err)
 		require.Equal(t, group, again)
@@ -98,6 +112,6 @@ func TestMembersAndConfState(t *testing.T) {
 		{{1, 1, VoterOutgoing}, {2, 2, VoterIncoming}},
 	} {
 		cs := confStateOf(members)
-		require.Equal(t, members, membersOf(&cs, members, nil))
+		require.Equal(t, members, membersOf(cs, members, nil))
 	}
 }

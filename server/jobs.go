@@ -57,10 +57,6 @@ func (p *process) schemaAccount() change.Account {
 	return p.memory.NewAccount()
 }
 
-// LabelCrashes makes the Go runtime print goroutine labels in crash reports. After a crash, the next start can then tell from the labels
-// which job caused it. See Config.TakeCrash.
-func LabelCrashes() { job.LabelCrashes() }
-
 // backupRanges implements backupjob.Service.Ranges.
 func (c *kvLayer) backupRanges(ctx context.Context) (list []backupjob.Range, err error) {
 	ranges, err := c.Ranges(ctx)

@@ -45,7 +45,6 @@ func runNode(o *startOptions, args []string) error {
 	stops, hangups := make(chan os.Signal, 2), make(chan os.Signal, 1)
 	signal.Notify(stops, syscall.SIGTERM, os.Interrupt)
 	signal.Notify(hangups, syscall.SIGHUP)
-	server.LabelCrashes()
 	crash := lastCrash(o)
 	log, err := openLog(o.log, o.cfg.ListenAddr)
 	if err != nil {

@@ -264,17 +264,28 @@ func appendEntry(dst []byte, e *raftpb.Entry) []byte {
 	at := len(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, 0)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(e.Data)))
-	dst = binary.LittleEndian.AppendUint64(dst, e.Term)
-	dst = binary.LittleEndian.AppendUint64(dst, e.Index)
-	dst = append(dst, byte(e.Type), 0, 0, 0, 0, 0, 0, 0)
+	dst = binary.LittleEndian.AppendUint64(dst, e.GetTerm())
+	dst = binary.LittleEndian.AppendUint64(dst, e.GetIndex())
+	dst = append(dst, byte(e.GetType()), 0, 0, 0, 0, 0, 0, 0)
 	dst = longbytes.Append(dst, e.Data)
 	binary.LittleEndian.PutUint32(dst[at:], crc32.Checksum(dst[at+4:], castagnoli))
 	return dst
 }
 
+// NewEntry returns an entry without data. The numbers of an entry are pointers, and NewEntry allocates them together with the entry.
+func NewEntry(term, index uint64, typ raftpb.EntryType) *raftpb.Entry {
+	e := &struct {
+		raftpb.Entry
+		term, index uint64
+		typ         raftpb.EntryType
+	}{term: term, index: index, typ: typ}
+	e.Term, e.Index, e.Type = &e.term, &e.index, &e.typ
+	return &e.Entry
+}
+
 // decodeEntry decodes the Raft entry at the start of b, and returns its size. The entry's Data points into b. decodeEntry does not verify
 // the entry's CRC, because the caller has verified the CRC of the enclosing log record.
-func decodeEntry(b []byte) (e raftpb.Entry, size int, err error) {
+func decodeEntry(b []byte) (e *raftpb.Entry, size int, err error) {
 	if len(b) < entryHeaderSize {
 		return e, 0, fmt.Errorf("entry ends within its header")
 	}
@@ -282,11 +293,9 @@ func decodeEntry(b []byte) (e raftpb.Entry, size int, err error) {
 	if n > int64(len(b)-entryHeaderSize) {
 		return e, 0, fmt.Errorf("entry of %d bytes, %d left", n, len(b)-entryHeaderSize)
 	}
-	e.Term = binary.LittleEndian.Uint64(b[8:])
-	e.Index = binary.LittleEndian.Uint64(b[16:])
-	e.Type = raftpb.EntryType(b[24])
+	e = NewEntry(binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint64(b[16:]), raftpb.EntryType(b[24]))
 	if b[24] > byte(raftpb.EntryConfChangeV2) || b[25] != 0 {
-		return e, 0, fmt.Errorf("entry %d has unknown type %d or flags %#x", e.Index, b[24], b[25])
+		return e, 0, fmt.Errorf("entry %d has unknown type %d or flags %#x", e.GetIndex(), b[24], b[25])
 	}
 	if n > 0 {
 		e.Data = b[entryHeaderSize : entryHeaderSize+n : entryHeaderSize+n]

@@ -10,7 +10,7 @@ import (
 // TestEntryIsNoFrame checks that an old entry in a recycled file is not taken for a frame, even if its term is the file's generation.
 func TestEntryIsNoFrame(t *testing.T) {
 	const generation = 6
-	old := appendEntry(nil, &raftpb.Entry{Term: generation, Index: 11, Data: []byte("command")})
+	old := appendEntry(nil, &raftpb.Entry{Term: new(uint64(generation)), Index: new(uint64(11)), Data: []byte("command")})
 	_, _, ok := decodeFrame(old, generation)
 	require.False(t, ok)
 }

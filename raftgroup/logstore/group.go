@@ -179,7 +179,7 @@ func (g *Group) SetCommit(commit uint64) {
 // Append writes Raft's hard state and the given entries. The entries must be consecutive. The first one must directly follow an entry in
 // the log, or the last entry that was truncated. The new entries replace all existing ones from their first index on. Append keeps no
 // reference to the slice.
-func (g *Group) Append(hs HardState, entries []raftpb.Entry) Pos {
+func (g *Group) Append(hs HardState, entries []*raftpb.Entry) Pos {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.mu.state.Hard = hs
@@ -187,13 +187,13 @@ func (g *Group) Append(hs HardState, entries []raftpb.Entry) Pos {
 		return g.writeState(false)
 	}
 	t := g.mu.state.TruncatedIndex
-	if first := entries[0].Index; first <= t || first > g.last()+1 {
+	if first := entries[0].GetIndex(); first <= t || first > g.last()+1 {
 		panic(fmt.Sprintf("logstore: %s: append at %d to a log of [%d, %d]", g.id, first, t+1, g.last()))
 	}
 	if g.mu.stateSegment == 0 {
 		g.writeState(false) // recovery needs a state frame for every group
 	}
-	keep := entries[0].Index - t - 1
+	keep := entries[0].GetIndex() - t - 1
 	for _, r := range g.mu.refs[keep:] {
 		g.mu.bytes -= entryHeaderSize + int64(r.length)
 	}
@@ -240,7 +240,7 @@ func (g *Group) Truncate(index uint64) {
 
 // Entries appends the entries from lo to hi-1 to dst. It stops early if their size exceeds maxBytes, but returns at least one.
 // The Data of recent entries refers to the log's memory, which never changes. Older entries are read from the file and verified.
-func (g *Group) Entries(dst []raftpb.Entry, lo, hi, maxBytes uint64) ([]raftpb.Entry, error) {
+func (g *Group) Entries(dst []*raftpb.Entry, lo, hi, maxBytes uint64) ([]*raftpb.Entry, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	t := g.mu.state.TruncatedIndex
@@ -262,7 +262,7 @@ func (g *Group) Entries(dst []raftpb.Entry, lo, hi, maxBytes uint64) ([]raftpb.E
 }
 
 // entries appends the entries from lo to hi-1 to dst. They must be in the log. The caller holds g.mu.
-func (g *Group) entries(dst []raftpb.Entry, lo, hi uint64) ([]raftpb.Entry, error) {
+func (g *Group) entries(dst []*raftpb.Entry, lo, hi uint64) ([]*raftpb.Entry, error) {
 	l, t := g.log, g.mu.state.TruncatedIndex
 	for i := lo; i < hi; i++ {
 		r := g.mu.refs[i-t-1]
@@ -287,8 +287,8 @@ func (g *Group) entries(dst []raftpb.Entry, lo, hi uint64) ([]raftpb.Entry, erro
 			}
 		}
 		e, _, err := decodeEntry(b)
-		if err != nil || e.Index != i || e.Term != r.term {
-			return dst, &CorruptionError{File: l.path(seg.name), Offset: int64(r.offset), Reason: fmt.Sprintf("entry (%d, %d) in place of (%d, %d) of %s", e.Index, e.Term, i, r.term, g.id)}
+		if err != nil || e.GetIndex() != i || e.GetTerm() != r.term {
+			return dst, &CorruptionError{File: l.path(seg.name), Offset: int64(r.offset), Reason: fmt.Sprintf("entry (%d, %d) in place of (%d, %d) of %s", e.GetIndex(), e.GetTerm(), i, r.term, g.id)}
 		}
 		dst = append(dst, e)
 	}

@@ -561,7 +561,7 @@ func (l *Log) Close() error {
 
 // encodeEntries appends Raft entries to the log, in as many records (frames) of the given kind as they need. For each entry, it calls the
 // callback put with the location of the entry's header. The caller holds Group.mu and Log.mu.
-func (l *Log) encodeEntries(kind frameKind, group uint64, hs HardState, entries []raftpb.Entry, put func(e *raftpb.Entry, r entryRef)) {
+func (l *Log) encodeEntries(kind frameKind, group uint64, hs HardState, entries []*raftpb.Entry, put func(e *raftpb.Entry, r entryRef)) {
 	for len(entries) > 0 {
 		n, size := 0, appendHeaderSize
 		for n < len(entries) && (n == 0 || size+entryHeaderSize+len(entries[n].Data) <= maxFramePayload) {
@@ -570,15 +570,14 @@ func (l *Log) encodeEntries(kind frameKind, group uint64, hs HardState, entries 
 		}
 		seg, off := l.appendFrame(kind, group, size, func(dst []byte) []byte {
 			dst = appendHardState(dst, hs)
-			for i := range entries[:n] {
-				dst = appendEntry(dst, &entries[i])
+			for _, e := range entries[:n] {
+				dst = appendEntry(dst, e)
 			}
 			return dst
 		})
 		off += appendHeaderSize
-		for i := range entries[:n] {
-			e := &entries[i]
-			put(e, entryRef{term: e.Term, segment: uint32(seg.number), offset: uint32(off), length: uint32(len(e.Data))})
+		for _, e := range entries[:n] {
+			put(e, entryRef{term: e.GetTerm(), segment: uint32(seg.number), offset: uint32(off), length: uint32(len(e.Data))})
 			off += entryHeaderSize + int64(len(e.Data))
 		}
 		entries = entries[n:]

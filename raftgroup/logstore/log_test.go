@@ -27,11 +27,11 @@ func open(t testing.TB, fs vfs.FS, segment int64) *Log {
 	return l
 }
 
-func ent(index, term uint64, data string) raftpb.Entry {
-	return raftpb.Entry{Index: index, Term: term, Data: []byte(data)}
+func ent(index, term uint64, data string) *raftpb.Entry {
+	return &raftpb.Entry{Type: new(raftpb.EntryNormal), Index: new(index), Term: new(term), Data: []byte(data)}
 }
 
-func all(t testing.TB, g *Group) []raftpb.Entry {
+func all(t testing.TB, g *Group) []*raftpb.Entry {
 	t.Helper()
 	es, err := g.Entries(nil, g.First(), g.Last()+1, 1<<40)
 	require.NoError(t, err)
@@ -43,8 +43,8 @@ func TestAppendReopen(t *testing.T) {
 	l := open(t, fs, 64<<10)
 	g := l.Group(7)
 	g.SetState(State{Replica: 3, TruncatedIndex: 10, TruncatedTerm: 5, Hard: HardState{Term: 5, Commit: 10}})
-	g.Append(HardState{Term: 6, Vote: 3, Commit: 10}, []raftpb.Entry{ent(11, 6, "a"), ent(12, 6, "b"), ent(13, 6, "c")})
-	pos := g.Append(HardState{Term: 7, Vote: 1, Commit: 11}, []raftpb.Entry{ent(12, 7, "B"), {Index: 13, Term: 7, Type: raftpb.EntryConfChangeV2}})
+	g.Append(HardState{Term: 6, Vote: 3, Commit: 10}, []*raftpb.Entry{ent(11, 6, "a"), ent(12, 6, "b"), ent(13, 6, "c")})
+	pos := g.Append(HardState{Term: 7, Vote: 1, Commit: 11}, []*raftpb.Entry{ent(12, 7, "B"), {Index: new(uint64(13)), Term: new(uint64(7)), Type: new(raftpb.EntryConfChangeV2)}})
 	l.SetBlob(2, []byte("promise"))
 	require.NoError(t, l.Sync(pos))
 	require.NoError(t, l.Close())
@@ -54,7 +54,7 @@ func TestAppendReopen(t *testing.T) {
 		g, ok := l.Lookup(7)
 		require.True(t, ok)
 		require.Equal(t, State{Replica: 3, TruncatedIndex: 10, TruncatedTerm: 5, Hard: HardState{Term: 7, Vote: 1, Commit: 11}}, g.State())
-		require.Equal(t, []raftpb.Entry{ent(11, 6, "a"), ent(12, 7, "B"), {Index: 13, Term: 7, Type: raftpb.EntryConfChangeV2}}, all(t, g))
+		require.Equal(t, []*raftpb.Entry{ent(11, 6, "a"), ent(12, 7, "B"), {Index: new(uint64(13)), Term: new(uint64(7)), Type: new(raftpb.EntryConfChangeV2)}}, all(t, g))
 		require.Equal(t, []byte("promise"), l.Blobs()[2])
 		_, err := g.Term(14)
 		require.ErrorIs(t, err, ErrOutOfRange)
@@ -71,15 +71,15 @@ func TestReclaim(t *testing.T) {
 	l := open(t, fs, 64<<10)
 	idle := l.Group(1)
 	idle.SetState(State{Replica: 1, Hard: HardState{Term: 3, Vote: 1}, TruncatedIndex: 10, TruncatedTerm: 5})
-	idle.Append(HardState{Term: 6}, []raftpb.Entry{ent(11, 6, "straggler")})
+	idle.Append(HardState{Term: 6}, []*raftpb.Entry{ent(11, 6, "straggler")})
 	gone := l.Group(3)
-	gone.Append(HardState{Term: 6}, []raftpb.Entry{ent(1, 6, "x")})
+	gone.Append(HardState{Term: 6}, []*raftpb.Entry{ent(1, 6, "x")})
 	gone.Remove()
 	l.SetBlob(9, []byte("blob"))
 	busy := l.Group(2)
 	freed := 0
 	for i := uint64(1); i <= 4000; i++ {
-		busy.Append(HardState{Term: 1, Commit: i - 1}, []raftpb.Entry{ent(i, 1, fmt.Sprintf("entry %d %0100d", i, i))})
+		busy.Append(HardState{Term: 1, Commit: i - 1}, []*raftpb.Entry{ent(i, 1, fmt.Sprintf("entry %d %0100d", i, i))})
 		if i%100 == 0 {
 			require.NoError(t, l.Sync(l.Appended()))
 			busy.Truncate(i - 10)
@@ -98,7 +98,7 @@ func TestReclaim(t *testing.T) {
 	l2 := open(t, fs.CrashClone(vfs.CrashCloneCfg{}), 64<<10)
 	g, _ := l2.Lookup(1)
 	require.Equal(t, idle.State(), g.State())
-	require.Equal(t, []raftpb.Entry{ent(11, 6, "straggler")}, all(t, g))
+	require.Equal(t, []*raftpb.Entry{ent(11, 6, "straggler")}, all(t, g))
 	g, _ = l2.Lookup(2)
 	require.Equal(t, uint64(4000), g.Last())
 	require.Equal(t, all(t, busy), all(t, g)[busy.First()-g.First():])
@@ -117,7 +117,7 @@ func TestCrash(t *testing.T) {
 
 type model struct {
 	state   State
-	entries []raftpb.Entry
+	entries []*raftpb.Entry
 }
 
 func testCrash(t *testing.T, seed uint64) {
@@ -137,7 +137,7 @@ func testCrash(t *testing.T, seed uint64) {
 			h := history[id]
 			var m model
 			if cur := h[len(h)-1]; cur != nil {
-				m = model{cur.state, append([]raftpb.Entry(nil), cur.entries...)}
+				m = model{cur.state, append([]*raftpb.Entry(nil), cur.entries...)}
 			}
 			g := l.Group(id)
 			switch op := rng.IntN(40); {
@@ -157,7 +157,7 @@ func testCrash(t *testing.T, seed uint64) {
 				history[id] = append(h, &m)
 			case op < 5: // truncation adds no state, because it may or may not reach the disk
 				if n := rng.IntN(len(m.entries) + 1); n > 0 {
-					i := m.entries[n-1].Index
+					i := m.entries[n-1].GetIndex()
 					g.Truncate(i)
 					for _, s := range h {
 						if s != nil {
@@ -176,14 +176,15 @@ func testCrash(t *testing.T, seed uint64) {
 				}
 				m.entries = m.entries[:len(m.entries)-back]
 				m.state.Hard.Term++
-				var es []raftpb.Entry
+				var es []*raftpb.Entry
 				for range n {
 					size := rng.IntN(600)
 					if rng.IntN(100) == 0 {
 						size = 100 << 10 // larger than a segment
 					}
-					es = append(es, raftpb.Entry{
-						Index: m.state.TruncatedIndex + uint64(len(m.entries)+len(es)) + 1, Term: m.state.Hard.Term,
+					es = append(es, &raftpb.Entry{
+						Type:  new(raftpb.EntryNormal),
+						Index: new(m.state.TruncatedIndex + uint64(len(m.entries)+len(es)) + 1), Term: new(m.state.Hard.Term),
 						Data: bytes.Repeat([]byte{byte(rng.Uint32()), byte(rng.Uint32())}, size/2+1),
 					})
 				}
@@ -191,7 +192,7 @@ func testCrash(t *testing.T, seed uint64) {
 				// state, and only the last one is acknowledged.
 				g.Append(m.state.Hard, es)
 				for i := range es {
-					p := model{m.state, append(append([]raftpb.Entry(nil), m.entries...), es[:i+1]...)}
+					p := model{m.state, append(append([]*raftpb.Entry(nil), m.entries...), es[:i+1]...)}
 					history[id] = append(history[id], &p)
 				}
 			}
@@ -229,7 +230,7 @@ func (m *model) truncate(index uint64) {
 		return
 	}
 	n := index - m.state.TruncatedIndex
-	m.state.TruncatedIndex, m.state.TruncatedTerm = index, m.entries[n-1].Term
+	m.state.TruncatedIndex, m.state.TruncatedTerm = index, m.entries[n-1].GetTerm()
 	m.entries = m.entries[n:]
 }
 
@@ -248,7 +249,7 @@ func (m *model) matches(got *model) bool {
 		return false
 	}
 	for i := range w.entries {
-		if w.entries[i].Term != g.entries[i].Term || w.entries[i].Index != g.entries[i].Index || !bytes.Equal(w.entries[i].Data, g.entries[i].Data) {
+		if w.entries[i].GetTerm() != g.entries[i].GetTerm() || w.entries[i].GetIndex() != g.entries[i].GetIndex() || !bytes.Equal(w.entries[i].Data, g.entries[i].Data) {
 			return false
 		}
 	}
@@ -268,7 +269,7 @@ func TestCorruption(t *testing.T) {
 		l := open(t, fs, 64<<10)
 		g := l.Group(1)
 		for i := uint64(1); i <= 300; i++ {
-			pos := g.Append(HardState{Term: 1}, []raftpb.Entry{ent(i, 1, fmt.Sprintf("%0400d", i))})
+			pos := g.Append(HardState{Term: 1}, []*raftpb.Entry{ent(i, 1, fmt.Sprintf("%0400d", i))})
 			require.NoError(t, l.Sync(pos))
 		}
 		// These files are what a crash leaves: the newest segment has no seal.
@@ -342,14 +343,14 @@ func TestPoison(t *testing.T) {
 	l, err := Open(Options{FS: fs, Dir: "log", SegmentSize: 64 << 10, Fatal: func(error) { fatals++ }})
 	require.NoError(t, err)
 	g := l.Group(1)
-	ok := g.Append(HardState{}, []raftpb.Entry{ent(1, 1, "a")})
+	ok := g.Append(HardState{}, []*raftpb.Entry{ent(1, 1, "a")})
 	require.NoError(t, l.Sync(ok))
 	broken = true
-	pos := g.Append(HardState{}, []raftpb.Entry{ent(2, 1, "b")})
+	pos := g.Append(HardState{}, []*raftpb.Entry{ent(2, 1, "b")})
 	require.ErrorIs(t, l.Sync(pos), fail)
 	broken = false
 	require.ErrorIs(t, l.Sync(pos), fail)
-	require.ErrorIs(t, l.Sync(g.Append(HardState{}, []raftpb.Entry{ent(3, 1, "c")})), fail)
+	require.ErrorIs(t, l.Sync(g.Append(HardState{}, []*raftpb.Entry{ent(3, 1, "c")})), fail)
 	require.NoError(t, l.Sync(ok))
 	require.Equal(t, 1, fatals)
 }
@@ -372,7 +373,7 @@ func TestConcurrent(t *testing.T) {
 		wg.Go(func() {
 			g := l.Group(id)
 			for i := uint64(1); i <= 200; i++ {
-				if err := l.Sync(g.Append(HardState{Term: 1}, []raftpb.Entry{ent(i, 1, "data")})); err != nil {
+				if err := l.Sync(g.Append(HardState{Term: 1}, []*raftpb.Entry{ent(i, 1, "data")})); err != nil {
 					t.Error(err)
 				}
 				if i%50 == 0 {
@@ -395,7 +396,7 @@ func TestConcurrent(t *testing.T) {
 
 func FuzzDecodeFrame(f *testing.F) {
 	l := open(f, vfs.NewMem(), 64<<10)
-	l.Group(1).Append(HardState{1, 2, 3}, []raftpb.Entry{ent(1, 1, "abc"), ent(2, 1, "")})
+	l.Group(1).Append(HardState{1, 2, 3}, []*raftpb.Entry{ent(1, 1, "abc"), ent(2, 1, "")})
 	f.Add(append([]byte(nil), l.mu.chunk.buf...))
 	generation := l.mu.chunk.seg.generation
 	f.Add(finishFrame(make([]byte, frameHeaderSize), kindSeal, 0, generation, 0))
@@ -431,10 +432,10 @@ func BenchmarkAppendSync(b *testing.B) {
 			defer l.Close()
 			g := l.Group(1)
 			data := make([]byte, 128)
-			es := make([]raftpb.Entry, 1)
+			es := make([]*raftpb.Entry, 1)
 			b.ReportAllocs()
 			for i := uint64(1); b.Loop(); i++ {
-				es[0] = raftpb.Entry{Index: i, Term: 1, Data: data}
+				es[0] = &raftpb.Entry{Index: new(i), Term: new(uint64(1)), Data: data}
 				if err := l.Sync(g.Append(HardState{Term: 1}, es)); err != nil {
 					b.Fatal(err)
 				}
@@ -453,7 +454,7 @@ func TestFillAhead(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	fs := vfs.NewCrashableMem()
 	l := open(t, fs, segment)
-	var want []raftpb.Entry
+	var want []*raftpb.Entry
 	lengths := map[int64]bool{}
 	for i := uint64(1); i <= entries; i++ {
 		size := rng.IntN(100)

@@ -129,7 +129,7 @@ func (g *Group) forward(number uint64) error {
 			continue
 		}
 		j := i
-		var batch []raftpb.Entry
+		var batch []*raftpb.Entry
 		size := 0
 		for j < len(g.mu.refs) && uint64(g.mu.refs[j].segment) <= number && size < maxFramePayload {
 			size += int(g.mu.refs[j].length)

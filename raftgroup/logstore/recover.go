@@ -285,9 +285,9 @@ func (r *replayer) apply(f frame, seg *segment, off int64) error {
 				return err
 			}
 			if i == 0 && f.kind == kindAppend {
-				rg.cutFrom(e.Index)
+				rg.cutFrom(e.GetIndex())
 			}
-			if err := rg.put(r.maxHole, e.Index, entryRef{term: e.Term, segment: uint32(seg.number), offset: uint32(at), length: uint32(len(e.Data))}); err != nil {
+			if err := rg.put(r.maxHole, e.GetIndex(), entryRef{term: e.GetTerm(), segment: uint32(seg.number), offset: uint32(at), length: uint32(len(e.Data))}); err != nil {
 				return err
 			}
 			b, at = b[n:], at+int64(n)

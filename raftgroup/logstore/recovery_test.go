@@ -33,10 +33,10 @@ func openSmall(t testing.TB, fs vfs.FS) *Log {
 	return l
 }
 
-func fillers(first, n, term uint64, size int) []raftpb.Entry {
-	ents := make([]raftpb.Entry, n)
+func fillers(first, n, term uint64, size int) []*raftpb.Entry {
+	ents := make([]*raftpb.Entry, n)
 	for i := range ents {
-		ents[i] = raftpb.Entry{Index: first + uint64(i), Term: term, Data: fillerData(first+uint64(i), term, size)}
+		ents[i] = &raftpb.Entry{Type: new(raftpb.EntryNormal), Index: new(first + uint64(i)), Term: new(term), Data: fillerData(first+uint64(i), term, size)}
 	}
 	return ents
 }
@@ -53,7 +53,7 @@ func fillerData(index, term uint64, size int) []byte {
 	return b
 }
 
-func entriesIn(t testing.TB, g *Group) []raftpb.Entry {
+func entriesIn(t testing.TB, g *Group) []*raftpb.Entry {
 	t.Helper()
 	ents, err := g.Entries(nil, g.First(), g.Last()+1, 1<<40)
 	require.NoError(t, err)
@@ -318,7 +318,7 @@ func TestForgedFrames(t *testing.T) {
 	l := openSmall(t, fs)
 	g := newGroupIn(l, 1)
 	for i := range uint64(400) {
-		require.NoError(t, l.Sync(g.Append(HardState{Term: 6}, []raftpb.Entry{{Term: 6, Index: 11 + i, Data: forged}})))
+		require.NoError(t, l.Sync(g.Append(HardState{Term: 6}, []*raftpb.Entry{{Term: new(uint64(6)), Index: new(11 + i), Data: forged}})))
 		g.Truncate(10 + i)
 		_, err := l.Reclaim(0.25)
 		require.NoError(t, err)
@@ -374,7 +374,7 @@ func TestLargeEntriesAndSeals(t *testing.T) {
 	fs := vfs.NewMem()
 	l := openSmall(t, fs)
 	g := newGroupIn(l, 1)
-	var want []raftpb.Entry
+	var want []*raftpb.Entry
 	next := uint64(11)
 	for _, size := range []int{0, 1, 7, 8, testSegment - 200, testSegment, 3 * testSegment, 2 << 20, 30, testSegment/2 - 20} {
 		e := fillers(next, 2, 6, size)
@@ -461,7 +461,7 @@ func TestConcurrentSync(t *testing.T) {
 // expectedGroup is the expected state of a group in the log.
 type expectedGroup struct {
 	state State
-	ents  []raftpb.Entry
+	ents  []*raftpb.Entry
 }
 
 func (m expectedGroup) clone() expectedGroup {
@@ -485,8 +485,8 @@ func sameLog(g *Group, history []expectedGroup) error {
 			continue
 		}
 		n := len(m.ents)
-		if n <= len(got) && slices.EqualFunc(m.ents, got[len(got)-n:], func(a, b raftpb.Entry) bool {
-			return a.Index == b.Index && a.Term == b.Term && string(a.Data) == string(b.Data)
+		if n <= len(got) && slices.EqualFunc(m.ents, got[len(got)-n:], func(a, b *raftpb.Entry) bool {
+			return a.GetIndex() == b.GetIndex() && a.GetTerm() == b.GetTerm() && string(a.Data) == string(b.Data)
 		}) {
 			return nil
 		}
@@ -526,8 +526,8 @@ func TestCrashes(t *testing.T) {
 				case 0: // truncate
 					if len(m.ents) > 0 {
 						n := 1 + rng.IntN(len(m.ents))
-						g.Truncate(m.ents[n-1].Index)
-						m.state.TruncatedIndex, m.state.TruncatedTerm = m.ents[n-1].Index, m.ents[n-1].Term
+						g.Truncate(m.ents[n-1].GetIndex())
+						m.state.TruncatedIndex, m.state.TruncatedTerm = m.ents[n-1].GetIndex(), m.ents[n-1].GetTerm()
 						m.ents = m.ents[n:]
 					}
 				case 1: // a promise
@@ -628,8 +628,8 @@ func FuzzSegment(f *testing.F) {
 // FuzzPayload replays frames with random payloads and a correct checksum.
 func FuzzPayload(f *testing.F) {
 	f.Add(byte(kindState), appendState(nil, State{Replica: 1, TruncatedIndex: 10}, true))
-	f.Add(byte(kindAppend), appendEntry(appendHardState(nil, HardState{Term: 1}), &raftpb.Entry{Index: 11, Term: 1, Data: []byte("d")}))
-	f.Add(byte(kindRelocate), appendEntry(appendHardState(nil, HardState{Term: 1}), &raftpb.Entry{Index: 1, Term: 1}))
+	f.Add(byte(kindAppend), appendEntry(appendHardState(nil, HardState{Term: 1}), &raftpb.Entry{Index: new(uint64(11)), Term: new(uint64(1)), Data: []byte("d")}))
+	f.Add(byte(kindRelocate), appendEntry(appendHardState(nil, HardState{Term: 1}), &raftpb.Entry{Index: new(uint64(1)), Term: new(uint64(1))}))
 	f.Add(byte(kindBlob), []byte("b"))
 	f.Fuzz(func(t *testing.T, kind byte, payload []byte) {
 		fs := vfs.NewMem()

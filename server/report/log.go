@@ -96,7 +96,7 @@ func appendAttr(b []byte, key, value string) []byte {
 }
 
 // stackLine matches a line of a stack trace of the Go runtime. It captures the line without the arguments of the call.
-var stackLine = regexp.MustCompile(`^(?:(goroutine \d+ [^\[]*\[[\w ,.()]+\]:|created by \S+.*|\t\S+\.(?:go|s):\d+)|(\S+)\([0-9a-fx{}?_., ]*\)$)`)
+var stackLine = regexp.MustCompile(`^(?:(goroutine \d+ [^\[]*\[[\w ,.()]+\](?: \{job: \d+\})?:|created by \S+.*|\t\S+\.(?:go|s):\d+)|(\S+)\([0-9a-fx{}?_., ]*\)$)`)
 
 // stackOf returns the functions and positions of a stack trace. It drops all other lines.
 func stackOf(trace string) string {

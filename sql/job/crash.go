@@ -3,7 +3,6 @@ package job
 import (
 	"bytes"
 	"context"
-	"os"
 	"regexp"
 	"runtime/pprof"
 	"strconv"
@@ -31,20 +30,15 @@ type Start struct {
 	Gateway bool
 }
 
-// LabelCrashes makes the runtime print the labels of goroutines in the report of a crash.
-func LabelCrashes() {
-	_ = os.Setenv("GODEBUG", os.Getenv("GODEBUG")+",tracebacklabels=1") // the name and the value are valid
-}
-
-// Work calls fn with the label of the job. The goroutines that fn starts inherit the label.
+// Work calls fn with the label of the job. The goroutines that fn starts inherit the label, and the report of a crash shows it.
 func (j *Job) Work(ctx context.Context, fn func() error) (err error) {
 	pprof.Do(ctx, pprof.Labels("job", strconv.FormatUint(j.ID, 10)), func(context.Context) { err = fn() })
 	return err
 }
 
 var (
-	goroutineHeader = regexp.MustCompile(`(?m)^goroutine \d+ .*\]:$`)
-	jobLabel        = regexp.MustCompile(`labels:\{.*"job": "(\d+)"`)
+	goroutineHeader = regexp.MustCompile(`(?m)^goroutine \d+ .*:$`)
+	jobLabel        = regexp.MustCompile(`\] \{.*\bjob: (\d+)`)
 )
 
 // Culprit returns the job whose goroutine has failed, or 0. output ends with the runtime's report of a crash, in which this goroutine

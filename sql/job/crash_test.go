@@ -26,7 +26,6 @@ func overflow(depth int) {
 func TestCulprit(t *testing.T) {
 	const variable = "SPANLITE_TEST_CRASH"
 	if how := os.Getenv(variable); how != "" {
-		job.LabelCrashes()
 		debug.SetMaxStack(1 << 20)
 		work := func(id uint64, fn func()) {
 			_ = (&job.Job{ID: id}).Work(context.Background(), func() error {

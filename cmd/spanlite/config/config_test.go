@@ -57,7 +57,7 @@ func TestFiles(t *testing.T) {
 		"store: a\nstore: b":      "f:2: store is set twice",
 		"store:":                  "store needs a value",
 		"locality: {a: b}":        "locality needs a value",
-		"gc-ttl: 5":               `f:1: invalid value "5" for gc-ttl: time: missing unit`,
+		"gc-ttl: 5":               `f:1: invalid value "5" for gc-ttl: must be a duration`,
 		"config: other":           "cannot have",
 		"store=data":              "name: value",
 		"store: [":                "f: yaml: line 1",

@@ -26,7 +26,7 @@ type recipe struct {
 }
 
 var goProject = map[string]string{
-	"go.mod":  "module shop\n\ngo 1.26\n",
+	"go.mod":  "module shop\n\ngo 1.27\n",
 	"go.work": "go $GOVERSION\n\nuse (\n\t.\n\t$REPOSITORY\n)\n",
 }
 

@@ -74,6 +74,8 @@ func TestAllocations(t *testing.T) {
 	keys := [][]byte{key}
 	both := [][]byte{delta, key}
 	simple := "SELECT abalance FROM accounts WHERE aid = 77"
+	// raftAllocations is the cost of the Raft library's messages for one proposal. Each number in them is a pointer.
+	const raftAllocations = 43
 	for _, tc := range []struct {
 		name string
 		max  float64
@@ -86,7 +88,7 @@ func TestAllocations(t *testing.T) {
 			}
 		}},
 		{"prepared join", 40, func() { runSQL(t, s, []byte("join"), keys...) }},
-		{"prepared update", 20, func() { runSQL(t, s, []byte("write"), both...) }},
+		{"prepared update", 20 + raftAllocations, func() { runSQL(t, s, []byte("write"), both...) }},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			tc.f()

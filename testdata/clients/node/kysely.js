@@ -1,6 +1,7 @@
 // Kysely: builder, introspection and migrations.
 const { main, rejects, assert, version, url } = require('./harness')
-const { Kysely, PostgresDialect, Migrator, sql } = require('kysely')
+const { Kysely, PostgresDialect, sql } = require('kysely')
+const { Migrator } = require('kysely/migration')
 const { jsonArrayFrom, jsonObjectFrom } = require('kysely/helpers/postgres')
 const { Pool } = require('pg')
 

@@ -1,5 +1,5 @@
 // postgres.js: prepared statements by default, pipelining, arrays, transactions, cursors, COPY.
-const postgres = require('postgres')
+const postgres = require('postgres').default
 const { main, rejects, assert, version, url } = require('./harness')
 
 const sql = postgres(url, { max: 3, onnotice() {} })

@@ -67,11 +67,11 @@ var patches = []patch{
 	{file: "runtime/select.go", old: "func (c *hchan) sortkey() uintptr {", new: "& if c.serial != 0 { return c.serial };"},
 
 	// Hashes.
-	{file: "runtime/alg.go", old: "bootstrapRand()", new: "seededMix(uint64(i) + 1)", everywhere: true},
-	{file: "hash/maphash/maphash_runtime.go", old: "runtime_rand runtime.rand", new: "runtime_rand runtime.seededHashSeed"},
+	{file: "internal/runtime/maps/runtime_alg.go", old: "bootstrapRand()", new: "seededKey(i)", everywhere: true},
+	{file: "hash/maphash/maphash.go", old: "runtime_rand runtime.rand", new: "runtime_rand runtime.seededHashSeed"},
 	{file: "internal/sync/hashtriemap.go", old: "uintptr(runtime_rand())", new: "0"},
 	hashesIn("map.go"), hashesIn("table.go"), hashesIn("runtime.go"),
-	hashesIn("runtime_fast32.go"), hashesIn("runtime_fast64.go"), hashesIn("runtime_faststr.go"),
+	fastHashesIn("runtime_fast32.go"), fastHashesIn("runtime_fast64.go"), fastHashesIn("runtime_faststr.go"),
 
 	// Effects of real time: a mutex changes its order after a long wait. The garbage collector empties pools, and interrupts the
 	// removal of stopped timers.
@@ -88,10 +88,16 @@ func hashesIn(file string) patch {
 	return patch{file: "internal/runtime/maps/" + file, old: "typ.Hasher(", new: "seededHash(typ, ", everywhere: true}
 }
 
+// fastHashesIn patches the functions for maps with common types of keys, which call their hash functions directly.
+func fastHashesIn(file string) patch {
+	const old = "if memHashAESImplemented && UseAeshash {"
+	return patch{file: "internal/runtime/maps/" + file, old: old, new: "if k := key; true { hash = seededHash(typ, abi.NoEscape(unsafe.Pointer(&k)), 0) } else &", everywhere: true}
+}
+
 // apply returns the changed text. No patch adds a line, so the positions in stack traces stay right.
 func (p patch) apply(text string) (string, error) {
 	if n := strings.Count(text, p.old); n == 0 || n > 1 && !p.everywhere {
-		return "", fmt.Errorf("%s has %q %d times: the patches are for Go 1.26, and need an update for this release", p.file, p.old, n)
+		return "", fmt.Errorf("%s has %q %d times: the patches are for Go 1.27, and need an update for this release", p.file, p.old, n)
 	}
 	return strings.ReplaceAll(text, p.old, strings.ReplaceAll(p.new, "&", p.old)), nil
 }
