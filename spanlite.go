@@ -93,7 +93,7 @@ func Start(ctx context.Context, opts Options) (*Server, error) {
 		StoreDir: opts.Dir, Encryption: server.Encryption{Key: opts.EncryptionKey}, ListenAddr: "none", SQLAddr: opts.SQLAddr, HTTPAddr: opts.HTTPAddr,
 		CacheBytes: opts.CacheBytes, SQLMemoryBytes: opts.MemoryBytes, GCTTL: opts.GCTTL, Logger: opts.Logger,
 		DictionaryDir: opts.DictionaryDir, ExtensionDir: opts.ExtensionDir,
-		Parts: server.Parts{Console: opts.Console, Buckets: opts.Buckets},
+		Console: opts.Console, Buckets: opts.Buckets,
 	}
 	if opts.TestClock {
 		cfg.Time = tick.NewClock()

@@ -18,7 +18,7 @@ func MovePrepared(ctx context.Context, s Sender, rec *TxnRecord, above hlc.Times
 		meta := rec.Txn
 		meta.WriteTS = to
 		// If the refresh meets another transaction's write, it must fail at once (WaitError) instead of pushing that transaction too.
-		batch := Batch{Header: Header{Txn: &meta, Wait: WaitError}, Ops: make([]Op, len(rec.Reads))}
+		batch := Batch{Txn: &meta, Wait: WaitError, Ops: make([]Op, len(rec.Reads))}
 		for i, read := range rec.Reads {
 			batch.Ops[i] = Op{Kind: OpRefresh, Key: read.Start, EndKey: read.End, RefreshFrom: rec.Txn.WriteTS}
 		}

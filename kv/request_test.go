@@ -72,7 +72,7 @@ func TestCombine(t *testing.T) {
 	for k := range OpKinds {
 		require.NotPanics(t, func() { (&Op{Kind: k}).Combine(&Op{Kind: k}, true) }, "%v", k)
 	}
-	stopped := func(at string) Op { return Op{Kind: OpResolveIntent, Reply: Reply{Resume: keys.Key(at)}} }
+	stopped := func(at string) Op { return Op{Kind: OpResolveIntent, Resume: keys.Key(at)} }
 	times := func(k OpKind, ts, until hlc.Timestamp) Op { return Op{Kind: k, TS: ts, Until: until} }
 	verified := func(ts hlc.Timestamp) Op { return times(OpVerifyLock, ts, 0) }
 	for _, c := range []struct {

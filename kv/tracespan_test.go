@@ -30,7 +30,7 @@ func TestParseTraceParent(t *testing.T) {
 
 func TestTraceParentIsSent(t *testing.T) {
 	parent := &TraceParent{Trace: [16]byte{1, 15: 2}, Span: [8]byte{3, 7: 4}, Sampled: true}
-	encoded := Codec{}.AppendBatch(nil, &Batch{Header: Header{TraceParent: parent}})
+	encoded := Codec{}.AppendBatch(nil, &Batch{TraceParent: parent})
 	var b Batch
 	require.NoError(t, Codec{}.DecodeBatch(encoded, &b))
 	require.Equal(t, parent, b.TraceParent)

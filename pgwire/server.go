@@ -272,9 +272,9 @@ func (s *Server) decoyCredentials(user string) scram.StoredCredentials {
 	mac.Write([]byte(user))
 	sum := mac.Sum(nil)
 	return scram.StoredCredentials{
-		KeyFactors: scram.KeyFactors{Salt: string(sum[:16]), Iters: 4096},
-		StoredKey:  sum,
-		ServerKey:  sum,
+		Salt: string(sum[:16]), Iters: 4096,
+		StoredKey: sum,
+		ServerKey: sum,
 	}
 }
 

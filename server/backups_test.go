@@ -20,7 +20,7 @@ import (
 )
 
 func fullBackup(url string) utility.BackupRequest {
-	return utility.BackupRequest{BackupTarget: utility.BackupTarget{URL: url}}
+	return utility.BackupRequest{URL: url}
 }
 
 // snapshotIn returns a snapshot of a location without encryption.

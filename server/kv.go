@@ -218,7 +218,7 @@ func (c *kvLayer) raftConfig(inMemory bool) raftgroup.Config {
 	f := c.proc.folder
 	raft := raftgroup.Config{
 		FS: f.Data, Dir: f.Path("log"), SnapshotDir: f.Path("snapshots"), Metrics: c.raftMetrics,
-		Timing: raftgroup.Timing{SupportDuration: supportDuration, SupportInterval: supportInterval},
+		SupportDuration: supportDuration, SupportInterval: supportInterval,
 		Events: c.reporter.Raft(), LivenessPayload: c.Time.Reading, OnLivenessPayload: c.Time.Receive, Backlog: c.proc.cfg.Processors.Backlog,
 	}
 	if inMemory {

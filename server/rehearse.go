@@ -71,7 +71,7 @@ func rehearse(ctx context.Context, dir string, key encryption.Source, from *back
 	checkSpace(0)
 	cfg := Config{
 		StoreDir: dir, ListenAddr: socket.None, SQLAddr: socket.None, CacheBytes: rehearsalCacheBytes, SQLMemoryBytes: rehearsalSQLBytes,
-		Startup: Startup{PauseJobs: true}, Encryption: Encryption{Key: key, Optional: true},
+		PauseJobs: true, Encryption: Encryption{Key: key, Optional: true},
 	}
 	from.TempDir = dir
 	if rows, err = Restore(ctx, cfg, from, checkSpace); err != nil {

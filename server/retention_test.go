@@ -18,7 +18,7 @@ import (
 // them, and go long before the GC TTL.
 func TestHistoryInMemoryIsLimited(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n := startNode(t, Config{ListenAddr: socket.None, SQLAddr: socket.None, Simulation: Simulation{Time: tick.NewClock()}})
+		n := startNode(t, Config{ListenAddr: socket.None, SQLAddr: socket.None, Time: tick.NewClock()})
 		connect := func() func(string) string {
 			c, err := pgconn.ConnectConfig(t.Context(), inProcess(t, n))
 			require.NoError(t, err)

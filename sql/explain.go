@@ -37,7 +37,7 @@ const explainPartsMax = 1 << 20
 // readExplainOptions returns the options of EXPLAIN, with PostgreSQL's defaults and errors. BUFFERS has no effect, because there
 // are no shared buffers. With ANALYZE, the last lines of the output show the cost of the statement in the cluster.
 func readExplainOptions(st *ast.Explain) (*explainOptions, error) {
-	x := &explainOptions{Options: explain.Options{Costs: true, PartsMax: explainPartsMax}, format: "text"}
+	x := &explainOptions{Costs: true, PartsMax: explainPartsMax, format: "text"}
 	given := map[string]bool{}
 	for _, o := range st.Options {
 		given[o.Name] = true

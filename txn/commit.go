@@ -481,7 +481,7 @@ func (m *committer) passOn(ctx context.Context, ks []keys.Key, nearby bool) (unt
 	for i, key := range ks {
 		ops[i] = kv.Op{Kind: kv.OpCommitted, Key: key, PushTxn: &meta}
 	}
-	b := kv.Batch{Header: kv.Header{GatewayNode: t.db.cfg.Node, Nearby: nearby}, Ops: ops}
+	b := kv.Batch{GatewayNode: t.db.cfg.Node, Nearby: nearby, Ops: ops}
 	if t.db.cfg.Sender.Send(ctx, &b) != nil {
 		return ks
 	}

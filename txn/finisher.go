@@ -212,7 +212,7 @@ func (db *DB) tellCommitted(ctx context.Context, cleanups []cleanup) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, passOnTimeout)
 	defer cancel()
-	b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}, Ops: ops}
+	b := kv.Batch{GatewayNode: db.cfg.Node, Ops: ops}
 	return db.cfg.Sender.Send(ctx, &b) == nil
 }
 
@@ -342,7 +342,7 @@ func divideRepeated(ops []kv.Op) (once, repeated []kv.Op) {
 // decideAll changes the records of several transactions from STAGING to COMMITTED. If the parameter end is not nil, the records are already
 // COMMITTED, and decideAll removes them instead.
 func (db *DB) decideAll(ctx context.Context, cleanups []*cleanup, end *kv.EndTxn) error {
-	b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}}
+	b := kv.Batch{GatewayNode: db.cfg.Node}
 	for _, c := range cleanups {
 		if c.explicit || end != nil {
 			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRecoverTxn, Key: c.meta.Anchor, PushTxn: &c.meta, Commit: true, End: end})
@@ -396,8 +396,8 @@ func (db *DB) endRecord(ctx context.Context, c *cleanup, intents []keys.Span) er
 	meta := c.meta // a copy, because the reply may change its timestamps
 	end := kv.EndTxn{Commit: c.status == kv.TxnCommitted, Intents: intents, ReadsComplete: true}
 	b := kv.Batch{
-		Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node},
-		Ops:    []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
+		Txn: &meta, GatewayNode: db.cfg.Node,
+		Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
 	}
 	err := db.cfg.Sender.Send(ctx, &b)
 	if _, aborted := asAborted(err); aborted && c.status == kv.TxnAborted {
@@ -488,7 +488,7 @@ func (db *DB) resolveBatch(ctx context.Context, ops []kv.Op) error {
 		if err = backoff(ctx, 2+try); err != nil {
 			return err
 		}
-		b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}, Ops: ops}
+		b := kv.Batch{GatewayNode: db.cfg.Node, Ops: ops}
 		sendCtx, cancel := context.WithTimeout(ctx, completeTimeout)
 		err = db.cfg.Sender.Send(sendCtx, &b)
 		cancel()
@@ -505,7 +505,7 @@ func (db *DB) unlock(ctx context.Context, meta *kv.TxnMeta, spans []keys.Span, u
 	for i, s := range spans {
 		ops[i] = kv.Op{Kind: kv.OpUnlock, Key: s.Start, EndKey: s.End, Commit: !undone}
 	}
-	b := kv.Batch{Header: kv.Header{Txn: meta, GatewayNode: db.cfg.Node}, Ops: ops}
+	b := kv.Batch{Txn: meta, GatewayNode: db.cfg.Node, Ops: ops}
 	return db.cfg.Sender.Send(ctx, &b)
 }
 

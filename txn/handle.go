@@ -107,7 +107,7 @@ func (db *DB) LocalOutcome(id kv.TxnID) (out Outcome, ts hlc.Timestamp) {
 // If the coordinator may still be running, the ranges change nothing, and a transaction that has not committed counts as in progress.
 func (db *DB) RangesOutcome(ctx context.Context, h Handle, ranges []keys.Key, ended bool) (out Outcome, ts hlc.Timestamp, err error) {
 	meta := kv.TxnMeta{ID: h.ID, StartTS: h.StartTS, GatewayNode: h.Gateway}
-	b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}, Ops: make([]kv.Op, len(ranges))}
+	b := kv.Batch{GatewayNode: db.cfg.Node, Ops: make([]kv.Op, len(ranges))}
 	for i, key := range ranges {
 		b.Ops[i] = kv.Op{Kind: kv.OpQueryOutcome, Key: key, PushTxn: &meta, TS: h.StartTS}
 		if !ended {

@@ -128,7 +128,7 @@ func (v View) storedMoves(ctx context.Context, rows []keys.Key, from hlc.Timesta
 	moves := make([][]move, len(rows))
 	pages, found := make([]Page, len(rows)), make([]kv.Rows, len(rows))
 	for i, row := range rows {
-		pages[i] = Page{Span: markersOf(row), ScanOptions: ScanOptions{Changes: true, Since: from.Prev()}, Rows: &found[i]}
+		pages[i] = Page{Span: markersOf(row), Changes: true, Since: from.Prev(), Rows: &found[i]}
 	}
 	if _, err := v.From.ReadSpans(ctx, v.At, pages, SpanOptions{}); err != nil {
 		return nil, err

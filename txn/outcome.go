@@ -50,8 +50,8 @@ type rangeOutcome struct {
 // transaction's last attempt to commit was sent.
 func (db *DB) outcomeAt(ctx context.Context, span keys.Span, meta *kv.TxnMeta, sent hlc.Timestamp) (rangeOutcome, error) {
 	b := kv.Batch{
-		Header: kv.Header{GatewayNode: db.cfg.Node},
-		Ops:    []kv.Op{{Kind: kv.OpQueryOutcome, Key: span.Start, EndKey: span.End, PushTxn: meta, TS: sent}},
+		GatewayNode: db.cfg.Node,
+		Ops:         []kv.Op{{Kind: kv.OpQueryOutcome, Key: span.Start, EndKey: span.End, PushTxn: meta, TS: sent}},
 	}
 	if err := db.cfg.Sender.Send(ctx, &b); err != nil {
 		return rangeOutcome{}, err

@@ -165,8 +165,8 @@ func (m *committer) keepLocks(ctx context.Context, loose []keys.Key) error {
 // is nil if the transaction was never prepared, or if it was decided and cleaned up.
 func (db *DB) preparedRecord(ctx context.Context, id kv.TxnID, anchor keys.Key) (*kv.TxnRecord, error) {
 	b := kv.Batch{
-		Header: kv.Header{GatewayNode: db.cfg.Node},
-		Ops:    []kv.Op{{Kind: kv.OpQueryTxn, Key: anchor, PushTxn: &kv.TxnMeta{ID: id, Anchor: anchor}}},
+		GatewayNode: db.cfg.Node,
+		Ops:         []kv.Op{{Kind: kv.OpQueryTxn, Key: anchor, PushTxn: &kv.TxnMeta{ID: id, Anchor: anchor}}},
 	}
 	if err := db.cfg.Sender.Send(ctx, &b); err != nil {
 		return nil, err
@@ -198,8 +198,8 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 		meta := j.meta // a copy, because the reply may change its timestamp
 		end := kv.EndTxn{Commit: commit, Intents: rec.Intents, ReadsComplete: true}
 		b := kv.Batch{
-			Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node},
-			Ops:    []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
+			Txn: &meta, GatewayNode: db.cfg.Node,
+			Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
 		}
 		err := db.cfg.Sender.Send(ctx, &b)
 		if err == nil {

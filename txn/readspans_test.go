@@ -32,7 +32,7 @@ func TestPages(t *testing.T) {
 			defer tx.Close()
 			require.NoError(t, tx.Put(ctx, key("c/0"), []byte("own")))
 			page := func(prefix string, maxBytes int64) txn.Page {
-				return txn.Page{Span: keys.Span{Start: key(prefix), End: keys.PrefixEnd(key(prefix))}, ScanOptions: txn.ScanOptions{MaxBytes: maxBytes}, Rows: &kv.Rows{}}
+				return txn.Page{Start: key(prefix), End: keys.PrefixEnd(key(prefix)), MaxBytes: maxBytes, Rows: &kv.Rows{}}
 			}
 			pages := []txn.Page{page("a/", 1), page("b/", 1), page("c/", 1000), page("d/", 1000)}
 			readPages(t, tx, pages, 0)
@@ -54,7 +54,7 @@ func TestPagesReverse(t *testing.T) {
 		c := newCluster(t, txn.Config{})
 		c.put("a/0", "old", "a/1", "old", "a/2", "old")
 		tx := c.db.Begin(serializable)
-		pages := []txn.Page{{Span: keys.Span{Start: key("a/"), End: key("b")}, ScanOptions: txn.ScanOptions{MaxBytes: 1000, MaxRows: 1, Reverse: true}, Rows: &kv.Rows{}}}
+		pages := []txn.Page{{Start: key("a/"), End: key("b"), MaxBytes: 1000, MaxRows: 1, Reverse: true, Rows: &kv.Rows{}}}
 		readPages(t, tx, pages, 0)
 		first, _, _, _, _ := pages[0].Rows.Next(0)
 		require.Equal(t, key("a/2"), first)
@@ -72,7 +72,7 @@ func TestPagesOfWideRows(t *testing.T) {
 	c := newCluster(t, txn.Config{}, "k20")
 	var pages []txn.Page
 	for _, k := range putWide(c) {
-		pages = append(pages, txn.Page{Span: keys.Span{Start: k, End: keys.Next(k)}, ScanOptions: txn.ScanOptions{MaxBytes: 1}, Rows: &kv.Rows{}})
+		pages = append(pages, txn.Page{Start: k, End: keys.Next(k), MaxBytes: 1, Rows: &kv.Rows{}})
 	}
 	tx := c.db.Begin(committed)
 	defer tx.Close()

@@ -109,7 +109,7 @@ func (t *Txn) awaitClocks(ctx context.Context, waitMax time.Duration) error {
 // latestSnapshot returns a timestamp at or above the snapshots of all REPEATABLE READ transactions, on all nodes. Each of them reads the
 // key keys.Snapshots, so latestSnapshot asks the timestamp cache for the last read of that key.
 func (db *DB) latestSnapshot(ctx context.Context) (hlc.Timestamp, error) {
-	b := kv.Batch{Header: kv.Header{GatewayNode: db.cfg.Node}, Ops: []kv.Op{{Kind: kv.OpLastRead, Key: keys.Snapshots}}}
+	b := kv.Batch{GatewayNode: db.cfg.Node, Ops: []kv.Op{{Kind: kv.OpLastRead, Key: keys.Snapshots}}}
 	err := db.cfg.Sender.Send(ctx, &b)
 	return b.Ops[0].TS, err
 }

@@ -70,8 +70,8 @@ func (db *DB) decide(ctx context.Context, meta *kv.TxnMeta, out rangeOutcome) (r
 		}
 	case kv.TxnPending:
 		push := kv.Batch{
-			Header: kv.Header{GatewayNode: db.cfg.Node},
-			Ops:    []kv.Op{{Kind: kv.OpPushTxn, Key: record.Txn.Anchor, PushTxn: meta, PushKind: kv.PushAbort}},
+			GatewayNode: db.cfg.Node,
+			Ops:         []kv.Op{{Kind: kv.OpPushTxn, Key: record.Txn.Anchor, PushTxn: meta, PushKind: kv.PushAbort}},
 		}
 		if err := db.cfg.Sender.Send(ctx, &push); err != nil {
 			return out, err

@@ -116,7 +116,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS})
 	}
 	for _, s := range checkOnly {
-		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS, Hints: kv.Hints{NoWrite: true}})
+		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: t.meta.ReadTS, NoWrite: true})
 	}
 	for _, u := range lagging {
 		ops = append(ops, kv.Op{Kind: kv.OpRefresh, Key: u.span.Start, EndKey: u.span.End, RefreshFrom: u.upTo})
@@ -126,7 +126,7 @@ func (t *Txn) refreshSpans(ctx context.Context, spans, checkOnly []keys.Span, to
 	// this refresh, and its results are still needed.
 	meta := t.meta
 	meta.WriteTS = max(meta.WriteTS, to)
-	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node, Wait: wait}, Ops: ops}
+	b := kv.Batch{Txn: &meta, GatewayNode: t.db.cfg.Node, Wait: wait, Ops: ops}
 	err := t.db.cfg.Sender.Send(ctx, &b)
 	if err == nil {
 		clear(lagging)

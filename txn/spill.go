@@ -181,7 +181,7 @@ func (db *DB) sendWrites(ctx context.Context, txn kv.TxnMeta, lockTimeout int64,
 		}
 		wg.Go(func() {
 			meta := txn
-			b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: db.cfg.Node, LockTimeoutMicros: lockTimeout}, Ops: part}
+			b := kv.Batch{Txn: &meta, GatewayNode: db.cfg.Node, LockTimeoutMicros: lockTimeout, Ops: part}
 			err := db.sendBatch(ctx, &b)
 			mu.Lock()
 			defer mu.Unlock()
@@ -335,8 +335,8 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 // time. Later heartbeats pass 0.
 func (db *DB) beat(ctx context.Context, meta *kv.TxnMeta, sent hlc.Timestamp) error {
 	b := kv.Batch{
-		Header: kv.Header{Txn: meta, GatewayNode: db.cfg.Node},
-		Ops:    []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: meta.Anchor, TS: sent}},
+		Txn: meta, GatewayNode: db.cfg.Node,
+		Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: meta.Anchor, TS: sent}},
 	}
 	if err := db.cfg.Sender.Send(ctx, &b); err != nil {
 		return err

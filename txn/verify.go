@@ -131,7 +131,7 @@ func (m *committer) verifySpans(ctx context.Context, spans []keys.Span) (hlc.Tim
 		ops[i] = kv.Op{Kind: kv.OpVerifyLock, Key: s.Start, EndKey: endOf(s), RefreshFrom: max(t.meta.StartTS, t.locks.verifiedAt)}
 	}
 	meta := t.meta
-	b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
+	b := kv.Batch{Txn: &meta, GatewayNode: t.db.cfg.Node, Ops: ops}
 	if err := t.db.cfg.Sender.Send(ctx, &b); err != nil {
 		return 0, err
 	}
@@ -156,7 +156,7 @@ func (m *committer) verifyEach(ctx context.Context) error {
 			ops = append(ops, kv.Op{Kind: kv.OpVerifyLock, Key: l.Key, Lock: l.Strength, Seq: l.Seq, RefreshFrom: l.ReadTS, Until: l.Until})
 		}
 		if len(ops) == verifyBatchOps || i == len(t.locks.keys)-1 && len(ops) > 0 {
-			b := kv.Batch{Header: kv.Header{Txn: &meta, GatewayNode: t.db.cfg.Node}, Ops: ops}
+			b := kv.Batch{Txn: &meta, GatewayNode: t.db.cfg.Node, Ops: ops}
 			if err := t.db.cfg.Sender.Send(ctx, &b); err != nil {
 				return err
 			}

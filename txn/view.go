@@ -138,7 +138,7 @@ func (v View) readPage(ctx context.Context, p *Page) error {
 // Scan appends one page of the rows in [start, end) to dst. It returns the key at which to continue, or nil at the end (Page.Resume).
 // opt.AnyOrder must not be set.
 func (v View) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst *kv.Rows) (resume []byte, err error) {
-	p := Page{Span: keys.Span{Start: start, End: end}, ScanOptions: opt, Rows: dst}
+	p := Page{Start: start, End: end, ScanOptions: opt, Rows: dst}
 	err = v.readPage(ctx, &p)
 	return p.Resume, err
 }
@@ -146,7 +146,7 @@ func (v View) Scan(ctx context.Context, start, end []byte, opt ScanOptions, dst 
 // ScanKeys reads the sorted keys ks without locks, and appends their rows to dst, up to about maxBytes (see Page.Keys). ks must not be
 // empty. It returns the number of keys that it has read, which is at least one.
 func (v View) ScanKeys(ctx context.Context, ks [][]byte, filter kv.RowFilter, maxBytes int64, dst *kv.Rows) (done int, err error) {
-	p := Page{Span: keys.Span{Start: ks[0], End: keys.Next(ks[len(ks)-1])}, Keys: ks, Rows: dst}
+	p := Page{Start: ks[0], End: keys.Next(ks[len(ks)-1]), Keys: ks, Rows: dst}
 	p.Filter, p.MaxBytes = filter, maxBytes
 	if err := v.readPage(ctx, &p); err != nil {
 		return 0, err

@@ -95,7 +95,7 @@ func (o testServerOptions) start(ctx context.Context) (urls testURLs, stop func(
 	}
 	node, err := server.Start(ctx, server.Config{
 		SQLAddr: o.sqlAddr, ListenAddr: "none", CacheBytes: 64 << 20, SQLMemoryBytes: 256 << 20, Logger: logger,
-		Simulation: server.Simulation{Time: tick.NewClock()},
+		Time: tick.NewClock(),
 	})
 	if err != nil {
 		return urls, nil, err

@@ -63,7 +63,7 @@ func (d *Definition) CopiedBytes(ctx context.Context, s kv.Sender, now hlc.Times
 		prefix := keys.ExtentMarkers(nil, table)
 		for start := prefix; start != nil; rows.Reset() {
 			op := kv.Op{Kind: kv.OpScan, Key: start, EndKey: keys.PrefixEnd(prefix), MaxBytes: fillBytes, Rows: &rows}
-			b := kv.Batch{Header: kv.Header{ReadTS: now}, Ops: []kv.Op{op}}
+			b := kv.Batch{ReadTS: now, Ops: []kv.Op{op}}
 			if err := s.Send(ctx, &b); err != nil {
 				return 0, err
 			}

@@ -150,7 +150,7 @@ func (d *Definition) Prepare(ctx context.Context, s kv.Sender, now hlc.Timestamp
 	// If the source is itself a branch, we also need the old versions that it reads from its own source. A system row protects these
 	// versions from garbage collection. But if the source branch was dropped, this row is deleted once the GC threshold of the system range
 	// has passed the drop (ForgetPins). So also read the system range as of the time of the copy. This read fails if the row may be gone.
-	b := kv.Batch{Header: kv.Header{ReadTS: d.Times[0]}, Ops: []kv.Op{{Kind: kv.OpNoteRead, Key: key}}}
+	b := kv.Batch{ReadTS: d.Times[0], Ops: []kv.Op{{Kind: kv.OpNoteRead, Key: key}}}
 	for depth, pin := range d.pins() {
 		for _, table := range pin.Tables {
 			start := keys.TablePrefix(nil, table)

@@ -129,10 +129,10 @@ func (r *request) begin(s keys.Span, reverse bool) (piece, *probe) {
 	x := list[0]
 	if reverse {
 		if x = list[len(list)-1]; less(x.End, s.End) {
-			return piece{Span: keys.Span{Start: x.End, End: s.End}}, nil
+			return piece{Start: x.End, End: s.End}, nil
 		}
 	} else if less(s.Start, x.Start) {
-		return piece{Span: keys.Span{Start: s.Start, End: x.Start}}, nil
+		return piece{Start: s.Start, End: x.Start}, nil
 	}
 	return piece{}, &probe{x: x, span: x.clip(s), reverse: reverse}
 }

@@ -181,7 +181,7 @@ var errMalformed = errors.New("changes: malformed page")
 // tombstones is true. It returns the key at which to resume, or nil at the end of span.
 func (r *reader) readPage(ctx context.Context, span keys.Span, after hlc.Timestamp, tombstones bool) (resume keys.Key, err error) {
 	r.rows.Reset()
-	b := kv.Batch{Header: kv.Header{ReadTS: r.upTo}, Ops: []kv.Op{{
+	b := kv.Batch{ReadTS: r.upTo, Ops: []kv.Op{{
 		Kind: kv.OpScan, Mode: kv.ScanHistory, Key: span.Start, EndKey: span.End, RefreshFrom: after, MaxBytes: pageBytes, Rows: &r.rows,
 	}}}
 	if err := r.sender.Send(ctx, &b); err != nil {

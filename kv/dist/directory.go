@@ -129,8 +129,8 @@ func (s *Sender) scanDirectory(ctx context.Context, key keys.Key, before, consis
 	var rows kv.Rows
 	b := kv.Batch{Ops: []kv.Op{{
 		Kind: kv.OpScan, Key: start, EndKey: keys.MetaMax, MaxRows: prefetchRanges, Rows: &rows,
-	}}}
-	b.Inconsistent = !consistent
+	}},
+		Inconsistent: !consistent}
 	if err := s.Send(ctx, &b); err != nil {
 		return err
 	}

@@ -327,7 +327,7 @@ func TestScansWithOwnLimits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newFakeCluster(tkey("b"), tkey("c"))
 		s := c.sender(func(cfg *Config) { cfg.Transport = slowCluster{c} })
-		b := kv.Batch{Header: kv.Header{ReadTS: 5}}
+		b := kv.Batch{ReadTS: 5}
 		for _, prefix := range []string{tkey("a"), tkey("b"), tkey("c")} {
 			require.NoError(t, put(s, prefix+"1", "x"))
 			require.NoError(t, put(s, prefix+"2", "x"))
@@ -370,7 +370,7 @@ func TestFailedAttemptToLock(t *testing.T) {
 		for wait, want := range map[kv.WaitPolicy]time.Duration{kv.WaitError: time.Second, kv.WaitBlock: 0} {
 			c := newFakeCluster(tkey("b"))
 			s := c.sender(func(cfg *Config) { cfg.Transport = lockedCluster{c, tkey("a")} })
-			b := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{ReadTS: 5, WriteTS: 5}, Wait: wait}}
+			b := kv.Batch{Txn: &kv.TxnMeta{ReadTS: 5, WriteTS: 5}, Wait: wait}
 			for _, key := range []string{tkey("a"), tkey("b")} {
 				require.NoError(t, put(s, key, "x"))
 				b.Ops = append(b.Ops, kv.Op{Kind: kv.OpGet, Key: keys.Key(key), Lock: kv.LockUpdate})
@@ -388,7 +388,7 @@ func TestLimitStopsOnlyScans(t *testing.T) {
 	s := c.sender()
 	require.NoError(t, put(s, tkey("a1"), "x"))
 	start, end := keys.Key(tkey("a")), keys.Key(tkey("d"))
-	require.NoError(t, s.Send(context.Background(), &kv.Batch{Header: kv.Header{ReadTS: 5, MaxRows: 1}, Ops: []kv.Op{
+	require.NoError(t, s.Send(context.Background(), &kv.Batch{ReadTS: 5, MaxRows: 1, Ops: []kv.Op{
 		{Kind: kv.OpScan, Key: start, EndKey: end, Rows: &kv.Rows{}},
 		{Kind: kv.OpUnlock, Key: start, EndKey: end},
 	}}))
@@ -400,7 +400,7 @@ func TestTransactionOverRanges(t *testing.T) {
 	s := c.sender()
 	txn := &kv.TxnMeta{ID: kv.TxnID{1}, WriteTS: 5, ReadTS: 5}
 	writes := func(end *kv.EndTxn) *kv.Batch {
-		return &kv.Batch{Header: kv.Header{Txn: txn}, Ops: []kv.Op{
+		return &kv.Batch{Txn: txn, Ops: []kv.Op{
 			{Kind: kv.OpPut, Key: keys.Key(tkey("a"))}, {Kind: kv.OpPut, Key: keys.Key(tkey("c"))},
 			{Kind: kv.OpPut, Key: keys.Key(tkey("e"))}, {Kind: kv.OpEndTxn, Key: keys.Key(tkey("a")), End: end},
 		}}
@@ -410,7 +410,7 @@ func TestTransactionOverRanges(t *testing.T) {
 	require.NotContains(t, c.log, fmt.Sprintf("r2:%d", kv.OpPut))
 
 	// A one-phase commit cannot verify reads in another range either.
-	one := &kv.Batch{Header: kv.Header{Txn: txn}, Ops: []kv.Op{
+	one := &kv.Batch{Txn: txn, Ops: []kv.Op{
 		{Kind: kv.OpPut, Key: keys.Key(tkey("a"))},
 		{Kind: kv.OpEndTxn, Key: keys.Key(tkey("a")), End: &kv.EndTxn{Commit: true, OnePhase: true, Reads: []keys.Span{{Start: keys.Key(tkey("e"))}}}},
 	}}
@@ -518,7 +518,7 @@ func TestLongWorkIsNotWaiting(t *testing.T) {
 			}
 			return nil
 		}
-		scan := &kv.Batch{Header: kv.Header{ReadTS: 1, MaxRows: 10}, Ops: []kv.Op{{Kind: kv.OpScan, Key: keys.Key(tkey("a")), EndKey: keys.Key(tkey("zz")), Rows: &kv.Rows{}}}}
+		scan := &kv.Batch{ReadTS: 1, MaxRows: 10, Ops: []kv.Op{{Kind: kv.OpScan, Key: keys.Key(tkey("a")), EndKey: keys.Key(tkey("zz")), Rows: &kv.Rows{}}}}
 		require.NoError(t, s.Send(context.Background(), scan))
 		require.False(t, died.IsZero())
 		require.Equal(t, 1, scan.Ops[0].Rows.Count)
@@ -571,7 +571,7 @@ func TestFailedAttemptLeavesNoRows(t *testing.T) {
 	c.mu.Unlock()
 	scan := func() (n int) {
 		var rows kv.Rows
-		b := kv.Batch{Header: kv.Header{ReadTS: 1}, Ops: []kv.Op{{Kind: kv.OpScan, Key: keys.Key(tkey("a")), EndKey: keys.Key(tkey("z")), Rows: &rows}}}
+		b := kv.Batch{ReadTS: 1, Ops: []kv.Op{{Kind: kv.OpScan, Key: keys.Key(tkey("a")), EndKey: keys.Key(tkey("z")), Rows: &rows}}}
 		require.NoError(t, s.Send(t.Context(), &b))
 		return rows.Count
 	}
@@ -621,7 +621,7 @@ func TestDirectoryBehindSplit(t *testing.T) {
 				c.publish(c.ranges[id])
 			})
 			var rows kv.Rows
-			b := kv.Batch{Header: kv.Header{ReadTS: 1, MaxRows: limit}, Ops: []kv.Op{{Kind: kv.OpScan, Key: keys.Key(tkey("a")), EndKey: keys.Key(tkey("z")), Rows: &rows}}}
+			b := kv.Batch{ReadTS: 1, MaxRows: limit, Ops: []kv.Op{{Kind: kv.OpScan, Key: keys.Key(tkey("a")), EndKey: keys.Key(tkey("z")), Rows: &rows}}}
 			require.NoError(t, s.Send(t.Context(), &b))
 			require.Equal(t, 4, rows.Count)
 		}
@@ -650,7 +650,7 @@ func TestAnyReplica(t *testing.T) {
 			}
 			return nil
 		}
-		b := kv.Batch{Header: kv.Header{AnyReplica: true}, Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key(tkey("a"))}}}
+		b := kv.Batch{AnyReplica: true, Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key(tkey("a"))}}}
 		require.NoError(t, s.Send(t.Context(), &b))
 		require.Equal(t, tc.want, asked, name)
 	}
@@ -662,7 +662,7 @@ func TestOneRequestForEachNode(t *testing.T) {
 	c := newFakeCluster("b", "c", "d", "e", "f")
 	s := c.sender(func(cfg *Config) { cfg.Together = true })
 	requests := func() uint64 {
-		b, before := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{}}}, s.Metrics().Remote.Load()
+		b, before := kv.Batch{Txn: &kv.TxnMeta{}}, s.Metrics().Remote.Load()
 		for _, k := range []byte("abcdef") {
 			b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: keys.Key{k}, Value: []byte{k}})
 		}

@@ -56,8 +56,8 @@ func (c *Clock) Adjust(f func(*Interval)) Interval {
 	} else {
 		wall, now := c.machine.Now()
 		t := c.Unskipped(c.Peek())
-		i = Interval{At: now, Since: now, WallLead: wall - now, Earliest: t, Latest: t, Expires: now + Validity, KeepsUntil: now + firstKeep}
-		i.Waits = Waits{FirstWait, FirstWait}
+		i = Interval{At: now, Since: now, WallLead: wall - now, Earliest: t, Latest: t, Expires: now + Validity, KeepsUntil: now + firstKeep,
+			Waits: Waits{FirstWait, FirstWait}}
 		c.doubt()
 	}
 	valid, steady := i.Valid(), i.steady

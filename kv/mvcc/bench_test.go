@@ -114,7 +114,7 @@ func BenchmarkScan(b *testing.B) {
 					continue
 				}
 				c := NewCursor(e, noSpills)
-				so := ScanOptions{ReadOptions: ReadOptions{TS: 5000, NoIntents: true}, Reverse: bc.reverse, MaxBytes: 1 << 20}
+				so := ScanOptions{TS: 5000, NoIntents: true, Reverse: bc.reverse, MaxBytes: 1 << 20}
 				from, to := start, end
 				for {
 					rows.Reset()

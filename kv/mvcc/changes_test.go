@@ -19,8 +19,8 @@ import (
 func checkChanges(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txn *kv.TxnMeta, now, threshold hlc.Timestamp, nKeys int) {
 	ts := max(threshold, now-hlc.Timestamp(rng.IntN(100)))
 	o := ScanOptions{
-		ReadOptions: ReadOptions{TS: ts, UncertaintyLimit: ts + hlc.Timestamp(rng.IntN(2)*rng.IntN(30)), Txn: txn},
-		Since:       max(threshold, ts-min(ts, hlc.Timestamp(rng.IntN(200)))), Changes: true, MaxBytes: int64(rng.IntN(100)),
+		TS: ts, UncertaintyLimit: ts + hlc.Timestamp(rng.IntN(2)*rng.IntN(30)), Txn: txn,
+		Since: max(threshold, ts-min(ts, hlc.Timestamp(rng.IntN(200)))), Changes: true, MaxBytes: int64(rng.IntN(100)),
 	}
 	start, end := tkey(rng.IntN(nKeys/2)), tkey(nKeys/2+rng.IntN(nKeys/2))
 	byKey := func(rows []modelRow) map[string]modelRow {

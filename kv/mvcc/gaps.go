@@ -369,5 +369,5 @@ func (f *gapFinder) endGap(end keys.Key) {
 	if f.gap.Steps >= f.stepsMin && f.gap.Since <= f.ts && !isEmpty(f.gap.Span) {
 		f.found = append(f.found, f.gap)
 	}
-	f.gap = gaps.Gap{Span: keys.Span{Start: end}}
+	f.gap = gaps.Gap{Start: end}
 }

@@ -29,7 +29,7 @@ func firstJob(t testing.TB, e *storage.Engine, ts hlc.Timestamp) (job int, passe
 func firstJobOf(t testing.TB, c *Cursor, ts hlc.Timestamp) (job int, passed uint64) {
 	defer func() { require.NoError(t, c.Close()) }()
 	var rows kv.Rows
-	_, err := c.Scan(jobKey(0), keys.IndexPrefix(nil, 1, 2), &ScanOptions{ReadOptions: ReadOptions{TS: ts, NoIntents: true}, MaxRows: 1}, &rows)
+	_, err := c.Scan(jobKey(0), keys.IndexPrefix(nil, 1, 2), &ScanOptions{TS: ts, NoIntents: true, MaxRows: 1}, &rows)
 	require.NoError(t, err)
 	if c.it != nil {
 		passed = c.it.Stats().InternalStats.PointCount
@@ -231,7 +231,7 @@ func TestHistoryCostsNothing(t *testing.T) {
 					if how.follower {
 						c = NewCursor(snapshot, noSpills)
 					}
-					if n := h.scan(c, ScanOptions{ReadOptions: ReadOptions{TS: h.now - how.age}, Reverse: how.reverse}); round > 0 {
+					if n := h.scan(c, ScanOptions{TS: h.now - how.age, Reverse: how.reverse}); round > 0 {
 						steps += n
 					}
 					require.NoError(t, snapshot.Close())
@@ -246,7 +246,7 @@ func TestHistoryCostsNothing(t *testing.T) {
 func TestRefilledTable(t *testing.T) {
 	const n = 5000
 	h := &churn{t: t, e: testEngine(t)}
-	o := ScanOptions{ReadOptions: ReadOptions{TS: hlc.Max}}
+	o := ScanOptions{TS: hlc.Max}
 	writeJobs(t, h.e, 0, n, 1, nil)
 	h.scan(NewCachedCursor(h.e, noSpills), o)
 	writeJobs(t, h.e, 0, 2*n, 2, []byte("row"))
@@ -257,7 +257,7 @@ func TestRefilledTable(t *testing.T) {
 func TestLoneRows(t *testing.T) {
 	for _, reverse := range []bool{false, true} {
 		h := &churn{t: t, e: testEngine(t)}
-		o := ScanOptions{ReadOptions: ReadOptions{TS: hlc.Max, NoIntents: true}, Reverse: reverse}
+		o := ScanOptions{TS: hlc.Max, NoIntents: true, Reverse: reverse}
 		writeJobs(t, h.e, 0, 5000, 1, nil)
 		for i := 100; i < 5000; i += 100 {
 			writeJobs(t, h.e, i, i+2, 2, []byte("failed"))
@@ -284,7 +284,7 @@ func BenchmarkSparseRows(b *testing.B) {
 	scan := func() {
 		rows.Reset()
 		c := NewCachedCursor(e, noSpills)
-		_, err := c.Scan(jobKey(0), jobKey(1e6), &ScanOptions{ReadOptions: ReadOptions{TS: 1}}, &rows)
+		_, err := c.Scan(jobKey(0), jobKey(1e6), &ScanOptions{TS: 1}, &rows)
 		require.NoError(b, errors.Join(err, c.Close()))
 	}
 	for scan(); b.Loop(); {

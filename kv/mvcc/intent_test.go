@@ -177,7 +177,7 @@ func TestCommitBelowMovedIntent(t *testing.T) {
 		require.Equal(t, value, got)
 		h.do(func(c *Cursor, _ *storage.Batch) {
 			var rows kv.Rows
-			_, err := c.Scan(keys.Key("a"), keys.Key("z"), &ScanOptions{ReadOptions: ReadOptions{TS: 30}, Since: 20, Changes: true}, &rows)
+			_, err := c.Scan(keys.Key("a"), keys.Key("z"), &ScanOptions{TS: 30, Since: 20, Changes: true}, &rows)
 			require.NoError(t, err)
 			require.Equal(t, 1, rows.Count)
 		})
@@ -207,7 +207,7 @@ func TestPassedIntent(t *testing.T) {
 				defer c.Close()
 				r, err := c.Get(keys.Key("k"), &ReadOptions{TS: ts})
 				var rows kv.Rows
-				_, scanErr := c.Scan(keys.Key("a"), keys.Key("z"), &ScanOptions{ReadOptions: ReadOptions{TS: ts}}, &rows)
+				_, scanErr := c.Scan(keys.Key("a"), keys.Key("z"), &ScanOptions{TS: ts}, &rows)
 				require.Equal(t, err, scanErr)
 				if err != nil || !r.Found {
 					require.Zero(t, rows.Count)
@@ -327,12 +327,12 @@ func TestFilter(t *testing.T) {
 	c := NewCursor(h.e, noSpills)
 	var rows kv.Rows
 	filter := &countingFilter{}
-	resume, err := c.Scan(keys.Key("0"), keys.Key("9"), &ScanOptions{ReadOptions: ReadOptions{TS: 9}, MaxRows: 2, Filter: filter}, &rows)
+	resume, err := c.Scan(keys.Key("0"), keys.Key("9"), &ScanOptions{TS: 9, MaxRows: 2, Filter: filter}, &rows)
 	require.NoError(t, err)
 	require.Equal(t, keys.Key("2\x00"), resume)
 	require.Equal(t, 3, rows.Count)
 	rows.Reset()
-	resume, err = c.Scan(keys.Clone(resume), keys.Key("9"), &ScanOptions{ReadOptions: ReadOptions{TS: 9}, Filter: filter}, &rows)
+	resume, err = c.Scan(keys.Clone(resume), keys.Key("9"), &ScanOptions{TS: 9, Filter: filter}, &rows)
 	require.NoError(t, err)
 	require.Nil(t, resume, "the filter has seen enough")
 	require.Equal(t, 3, rows.Count) // rows 4 and 6, and the sum
@@ -359,7 +359,7 @@ func TestScanManyIntents(t *testing.T) {
 		var rows kv.Rows
 		pages := 0
 		for {
-			resume, err := c.Scan(start, end, &ScanOptions{ReadOptions: ReadOptions{TS: 10, Txn: txn}, Reverse: reverse}, &rows)
+			resume, err := c.Scan(start, end, &ScanOptions{TS: 10, Txn: txn, Reverse: reverse}, &rows)
 			require.NoError(t, err)
 			pages++
 			if resume == nil {

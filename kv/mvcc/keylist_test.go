@@ -17,8 +17,8 @@ import (
 func checkScanKeys(t *testing.T, rng *rand.Rand, e *storage.Engine, m *model, txn *kv.TxnMeta, now, threshold hlc.Timestamp, nKeys int) {
 	ts := max(threshold, now-hlc.Timestamp(rng.IntN(100)))
 	o := ScanOptions{
-		ReadOptions: ReadOptions{TS: ts, UncertaintyLimit: ts + hlc.Timestamp(rng.IntN(2)*rng.IntN(30)), Txn: txn},
-		MaxBytes:    int64(rng.IntN(100)),
+		TS: ts, UncertaintyLimit: ts + hlc.Timestamp(rng.IntN(2)*rng.IntN(30)), Txn: txn,
+		MaxBytes: int64(rng.IntN(100)),
 	}
 	var ks []keys.Key
 	var want, got []modelRow

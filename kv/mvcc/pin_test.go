@@ -54,7 +54,7 @@ func TestPins(t *testing.T) {
 				commit(func(c *Cursor, _ *storage.Batch) (err error) {
 					for _, ts := range append(pins.Times(table), threshold, max(threshold, end-1)) {
 						pages = append(pages, kv.Rows{})
-						_, err = c.Scan(span.Start, span.End, &ScanOptions{ReadOptions: ReadOptions{TS: ts}}, &pages[len(pages)-1])
+						_, err = c.Scan(span.Start, span.End, &ScanOptions{TS: ts}, &pages[len(pages)-1])
 					}
 					return err
 				})

@@ -50,11 +50,11 @@ func (m *model) spillStep(t *testing.T, rng *rand.Rand, c *Cursor, w *storage.Ba
 		ts, err := WriteSpilled(c, w, &req, d)
 		require.NoError(t, err)
 		spans := []keys.Span{{Start: req.Key, End: keys.Next(req.Key)}}
-		m.spilled, m.spills = append(m.spilled, s), m.spills.With(SpillChange{Spill: Spill{Txn: *txn, First: ts, Last: ts, Spans: spans}})
+		m.spilled, m.spills = append(m.spilled, s), m.spills.With(SpillChange{Txn: *txn, First: ts, Last: ts, Spans: spans})
 	case step == 15 && len(m.spilled) > 0:
 		kept := rng.IntN(len(m.spilled))
 		txn.Ignore(kv.SeqRange{From: m.spilled[kept].seq, To: txn.Seq})
-		m.spilled, m.spills = m.spilled[:kept], m.spills.With(SpillChange{Spill: Spill{Txn: *txn}})
+		m.spilled, m.spills = m.spilled[:kept], m.spills.With(SpillChange{Txn: *txn})
 	case step == 16 && len(m.spills.Untidy().All()) > 0:
 		span, err := NextToTidy(c.r, m.spills.Untidy())
 		require.NoError(t, err)
@@ -72,7 +72,7 @@ func (m *model) spillStep(t *testing.T, rng *rand.Rand, c *Cursor, w *storage.Ba
 				m.versions[key] = append(m.versions[key], modelVersion{now, s.value, s.deleted})
 			}
 		}
-		m.spilled, m.spills = nil, m.spills.With(SpillChange{Spill: Spill{Txn: *txn, Status: status}})
+		m.spilled, m.spills = nil, m.spills.With(SpillChange{Txn: *txn, Status: status})
 		*txn = kv.TxnMeta{ID: kv.TxnID{txn.ID[0] + 1}, Spilled: true}
 	}
 }
@@ -82,7 +82,7 @@ func (m *model) checkSpilled(t *testing.T, rng *rand.Rand, e *storage.Engine, no
 	c := m.cursor(e, rng.IntN(2) == 0)
 	defer func() { require.NoError(t, c.Close()) }()
 	c.Progress = nil
-	o := ScanOptions{ReadOptions: ReadOptions{TS: now - hlc.Timestamp(rng.IntN(30)), Txn: &m.spiller, NoIntents: true}, Reverse: rng.IntN(2) == 0}
+	o := ScanOptions{TS: now - hlc.Timestamp(rng.IntN(30)), Txn: &m.spiller, NoIntents: true, Reverse: rng.IntN(2) == 0}
 	var rows kv.Rows
 	_, err := c.Scan(keys.Key("\x10"), keys.Key("\x11"), &o, &rows)
 	require.NoError(t, err)
@@ -111,7 +111,7 @@ func (m *model) checkSpilled(t *testing.T, rng *rand.Rand, e *storage.Engine, no
 
 func FuzzSpillChanges(f *testing.F) {
 	var seed kv.Coder
-	CodeSpillChanges(&seed, &[]SpillChange{{Spill: Spill{First: 1, Last: 2, Spans: []keys.Span{{Start: keys.Key("a"), End: keys.Key("b")}}}}})
+	CodeSpillChanges(&seed, &[]SpillChange{{First: 1, Last: 2, Spans: []keys.Span{{Start: keys.Key("a"), End: keys.Key("b")}}}})
 	f.Add(seed.Buf)
 	f.Fuzz(func(_ *testing.T, data []byte) {
 		var changes []SpillChange

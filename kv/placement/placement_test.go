@@ -212,9 +212,9 @@ func TestCheckRemoval(t *testing.T) {
 // and its replicas must not be replaced.
 func TestStoresOf(t *testing.T) {
 	stores := StoresOf([]liveness.Status{
-		{Record: liveness.Record{Store: 1}, Alive: true, Supports: true, Load: liveness.Load{Leases: 10}},
-		{Record: liveness.Record{Store: 2}, Alive: true, Silent: 2 * time.Second},
-		{Record: liveness.Record{Store: 3}, Alive: true, Supports: true, Load: liveness.Load{Leases: 9}},
+		{Store: 1, Alive: true, Supports: true, Load: liveness.Load{Leases: 10}},
+		{Store: 2, Alive: true, Silent: 2 * time.Second},
+		{Store: 3, Alive: true, Supports: true, Load: liveness.Load{Leases: 9}},
 	}, Config{})
 	require.Empty(t, Plan(Config{FewLeases: 1}, stores, rng(1, 2, 3)))
 }

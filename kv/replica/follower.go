@@ -616,7 +616,7 @@ func (r *Replica) closeBeforeTransfer(ctx context.Context) {
 	maps.DeleteFunc(known, func(_ uint32, t *followedTable) bool { return !t.stale })
 	f.mu.Unlock()
 	d := r.desc.Load()
-	b := kv.Batch{Header: kv.Header{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin), Wait: kv.WaitError}}
+	b := kv.Batch{ReadTS: r.cfg.Clock.Now().Add(-closeLagMin), Wait: kv.WaitError}
 	var tables []*followedTable
 	for _, table := range slices.Sorted(maps.Keys(known)) {
 		if span, ok := unitSpan(d, table); ok {

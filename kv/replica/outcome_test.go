@@ -25,7 +25,7 @@ func TestApplyRemembersCommits(t *testing.T) {
 	now := r.Clock().Now()
 	commit := func(r *Replica, id byte, term raftgroup.Term) error {
 		c := put(e, string(id), 5, "x")
-		c.trigger = appendOutcomes(nil, []outcome.Commit{{Outcome: outcome.Outcome{ID: kv.TxnID{id}, TS: 5, At: now}}})
+		c.trigger = appendOutcomes(nil, []outcome.Commit{{ID: kv.TxnID{id}, TS: 5, At: now}})
 		return r.Apply([]raftgroup.Entry{{Index: at + 1, Term: term, Data: c.encode(nil)}})
 	}
 	require.NoError(t, commit(r, 'a', 6))
@@ -66,7 +66,7 @@ func TestSnapshotBoundsOutcomes(t *testing.T) {
 	to.Clock().SetMaxOffset(maxOffset)
 	sent := to.Clock().Now().Add(maxOffset / 2)
 	c := put(e, "a", 5, "x")
-	c.trigger = appendOutcomes(nil, []outcome.Commit{{Outcome: outcome.Outcome{ID: kv.TxnID{'a'}, TS: 5, At: sent}}})
+	c.trigger = appendOutcomes(nil, []outcome.Commit{{ID: kv.TxnID{'a'}, TS: 5, At: sent}})
 	require.NoError(t, from.Apply([]raftgroup.Entry{{Index: raftgroup.InitialIndex + 1, Term: c.term, Data: c.encode(nil)}}))
 
 	sendSnapshot(t, from, to)

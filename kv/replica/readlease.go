@@ -184,7 +184,7 @@ func (r *Replica) grantReadLease(ctx context.Context, b *kv.Batch) error {
 	// latches, so any request that latches the whole span waits for them. Use an OpClose as this request. It closes only the timestamp 1,
 	// far in the past, so it has no other effect.
 	if !renewed && !invariant.Mutated(invariant.GrantBesideWrites) {
-		barrier := kv.Batch{Header: kv.Header{ReadTS: 1}, Ops: []kv.Op{{Kind: kv.OpClose, Key: o.Key, EndKey: o.EndKey}}}
+		barrier := kv.Batch{ReadTS: 1, Ops: []kv.Op{{Kind: kv.OpClose, Key: o.Key, EndKey: o.EndKey}}}
 		if err := r.Send(ctx, &barrier); err != nil {
 			return err
 		}

@@ -194,7 +194,7 @@ func (req *Request) declare(write bool) {
 	req.latches, req.keyBuf = slices.Grow(req.latches[:0], len(ops)), slices.Grow(req.keyBuf[:0], keyBytes)
 	for i := range ops {
 		o := &ops[i]
-		l := latch.Latch{Span: keys.Span{Start: o.Key, End: o.EndKey}}
+		l := latch.Latch{Start: o.Key, End: o.EndKey}
 		switch how := o.Kind.Latching(); how {
 		case kv.LatchReadKey:
 			if o.EndKey != nil {
@@ -203,7 +203,7 @@ func (req *Request) declare(write bool) {
 		case kv.LatchScan:
 			if o.Mode == kv.ScanKeys && !write {
 				for _, key := range o.KeysInSpan() {
-					req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: key}})
+					req.latches = append(req.latches, latch.Latch{Start: key})
 				}
 				continue
 			}
@@ -223,18 +223,18 @@ func (req *Request) declare(write bool) {
 			// An index backfill writes keys that no query reads yet, so it need not latch its whole span. It takes two small latches
 			// instead. The first, on a pseudo key, keeps out readers of the version history such as incremental backups. The second, on the
 			// first key that it writes, keeps out operations that latch the whole index or range, such as a split.
-			req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: slices.Concat(backfills.Start, o.Key)}, Write: true})
+			req.latches = append(req.latches, latch.Latch{Start: slices.Concat(backfills.Start, o.Key), Write: true})
 			l.End, l.Write = nil, true
 		case kv.LatchOwnRecord:
 			if req.Batch.Txn == nil {
 				continue
 			}
-			l = latch.Latch{Span: keys.Span{Start: req.recordKey(req.Batch.Txn.ID)}, Write: true}
+			l = latch.Latch{Start: req.recordKey(req.Batch.Txn.ID), Write: true}
 		case kv.LatchReadRecord, kv.LatchWriteRecord:
 			if o.PushTxn == nil {
 				continue
 			}
-			l = latch.Latch{Span: keys.Span{Start: req.recordKey(o.PushTxn.ID)}, Write: how == kv.LatchWriteRecord}
+			l = latch.Latch{Start: req.recordKey(o.PushTxn.ID), Write: how == kv.LatchWriteRecord}
 		case kv.LatchCollect:
 			l = latch.Latch{Span: collections, Write: true}
 		case kv.LatchTidy:
@@ -253,7 +253,7 @@ func (req *Request) declare(write bool) {
 		req.latches = append(req.latches, latch.Latch{Span: jointCommits})
 	}
 	for _, s := range req.ReadSpans {
-		req.latches = append(req.latches, latch.Latch{Span: keys.Span{Start: req.copyKey(s.Start), End: req.copyKey(s.End)}})
+		req.latches = append(req.latches, latch.Latch{Start: req.copyKey(s.Start), End: req.copyKey(s.End)})
 	}
 }
 

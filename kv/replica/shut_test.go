@@ -27,7 +27,7 @@ func TestCommandIsLostAfterShut(t *testing.T) {
 		r := &Replica{p: locklessParticipant{}}
 		r.group.Store(&groupBox{stoppedGroup{}})
 		r.mu.leaseChanged = make(chan struct{})
-		latches := []latch.Latch{{Span: keys.Span{Start: keys.Key("k")}, Write: true}}
+		latches := []latch.Latch{{Start: keys.Key("k"), Write: true}}
 		guard, err := r.latch(t.Context(), latches, nil)
 		require.NoError(t, err)
 		go func() { _, _ = r.latch(t.Context(), latches, nil) }()

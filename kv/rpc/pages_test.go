@@ -50,8 +50,8 @@ func readBook(t *testing.T, p *pair, change func(page int, b *kv.Batch)) {
 	start, end := keys.Key{0}, keys.Key{bookPages}
 	for page := range bookPages {
 		b := &kv.Batch{
-			Header: kv.Header{RangeID: 5, Txn: &txn, Now: p.clock.Now()},
-			Ops:    []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxBytes: pageBytesMax, Rows: new(kv.Rows)}},
+			RangeID: 5, Txn: &txn, Now: p.clock.Now(),
+			Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxBytes: pageBytesMax, Rows: new(kv.Rows)}},
 		}
 		change(page, b)
 		if err := p.d.Send(t.Context(), 2, b); err != nil {

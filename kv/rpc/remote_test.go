@@ -83,7 +83,7 @@ func TestRemoteClient(t *testing.T) {
 
 	// Scan both ranges with a client whose cache still has a single range.
 	rows := &kv.Rows{}
-	b := kv.Batch{Header: kv.Header{ReadTS: clock.Now()}, Ops: []kv.Op{{Kind: kv.OpScan, Key: key(0), EndKey: key(1000), Rows: rows}}}
+	b := kv.Batch{ReadTS: clock.Now(), Ops: []kv.Op{{Kind: kv.OpScan, Key: key(0), EndKey: key(1000), Rows: rows}}}
 	require.NoError(t, client.Send(ctx, &b))
 	require.Equal(t, 100, rows.Count)
 	// Errors keep their types.

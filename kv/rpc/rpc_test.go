@@ -170,7 +170,7 @@ func newPair(t *testing.T, mutate ...func(*Config)) *pair {
 func sameTicket(keys.NodeID) string { return "ticket" }
 
 func get(key string) *kv.Batch {
-	return &kv.Batch{Header: kv.Header{RangeID: 5}, Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key(key)}}}
+	return &kv.Batch{RangeID: 5, Ops: []kv.Op{{Kind: kv.OpGet, Key: keys.Key(key)}}}
 }
 
 func TestBatches(t *testing.T) {
@@ -193,7 +193,7 @@ func TestBatches(t *testing.T) {
 		wg.Go(func() {
 			rows := &kv.Rows{}
 			key := fmt.Sprintf("key %d", i)
-			b := &kv.Batch{Header: kv.Header{RangeID: 5}, Ops: []kv.Op{
+			b := &kv.Batch{RangeID: 5, Ops: []kv.Op{
 				{Kind: kv.OpGet, Key: keys.Key(key)},
 				{Kind: kv.OpScan, Key: keys.Key(key), EndKey: keys.Key("z"), MaxRows: int64(i * 10), Rows: rows},
 			}}

@@ -40,7 +40,7 @@ func (s *Store) cleanIntents(ctx context.Context, h *handle) error {
 		return err
 	}
 	for _, key := range found {
-		b := kv.Batch{Header: kv.Header{Wait: kv.WaitError}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
+		b := kv.Batch{Wait: kv.WaitError, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
 		err := c.Sender.Send(ctx, &b)
 		if _, held := errors.AsType[*kv.LockNotAvailableError](err); held {
 			continue

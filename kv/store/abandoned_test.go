@@ -33,15 +33,15 @@ func TestAbandonedTransactions(t *testing.T) {
 
 	// This transaction has committed, but its intents are not resolved.
 	tx := begin(1)
-	send(&kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{put(tx, 1, "one"), put(tx, 7, "seven")}})
+	send(&kv.Batch{Txn: tx, Ops: []kv.Op{put(tx, 1, "one"), put(tx, 7, "seven")}})
 	intents := []keys.Span{{Start: tkey(1)}, {Start: tkey(7)}}
-	send(&kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: tx.Anchor,
+	send(&kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: tx.Anchor,
 		End: &kv.EndTxn{Commit: true, ReadsComplete: true, Intents: intents, SentAt: n.clock.Now()}}}})
 	// This transaction has no record, because it never tried to commit.
 	lost := begin(2)
 	lost.WriteTS = lost.StartTS
 	lost.Anchor = tkey(8)
-	send(&kv.Batch{Header: kv.Header{Txn: lost}, Ops: []kv.Op{put(lost, 8, "never")}})
+	send(&kv.Batch{Txn: lost, Ops: []kv.Op{put(lost, 8, "never")}})
 
 	sweep := func() (left int64) {
 		for _, d := range c.directory() {

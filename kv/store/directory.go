@@ -39,8 +39,8 @@ func (s *Store) seemsPublished(ctx context.Context, d *kv.RangeDescriptor) bool 
 	var rows kv.Rows
 	b := kv.Batch{Ops: []kv.Op{{
 		Kind: kv.OpScan, Key: keys.Next(keys.Meta(d.Start)), EndKey: keys.Next(keys.Meta(d.End)), MaxRows: 1, Rows: &rows,
-	}}}
-	b.Inconsistent = true
+	}},
+		Inconsistent: true}
 	if s.cluster.Load().Sender.Send(ctx, &b) != nil {
 		return false
 	}

@@ -273,7 +273,7 @@ func (c *collector) collect(ctx context.Context, id keys.RangeID, h *handle, thr
 		}
 		if len(g.Keys) > 0 {
 			// Set the end key, so that the command fails if the range has been split in the meantime.
-			b := kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{
+			b := kv.Batch{RangeID: id, Ops: []kv.Op{{
 				Kind: kv.OpGC, Key: g.Keys[0].Key, EndKey: keys.Next(g.Keys[len(g.Keys)-1].Key),
 				GC: &kv.GCRequest{Threshold: threshold, Keys: g.Keys},
 			}}}
@@ -323,7 +323,7 @@ func (c *collector) collect(ctx context.Context, id keys.RangeID, h *handle, thr
 // dropSpans removes keys that range tombstones cover, and old transaction records.
 func (c *collector) dropSpans(ctx context.Context, id keys.RangeID, h *handle, d *kv.RangeDescriptor, req *kv.GCRequest) error {
 	for range 1000 {
-		b := kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{
+		b := kv.Batch{RangeID: id, Ops: []kv.Op{{
 			Kind: kv.OpGC, Key: d.Start, EndKey: d.End, GC: req,
 		}}}
 		if err := h.r.Send(ctx, &b); err != nil {

@@ -97,8 +97,8 @@ func TestBounds(t *testing.T) {
 		first, last int
 	}{
 		{[]kv.Op{{Kind: kv.OpGet, Key: tkey(5)}, {Kind: kv.OpGet, Key: tkey(3)}}, 3, 5},
-		{[]kv.Op{{Kind: kv.OpScan, Key: tkey(1), EndKey: tkey(9), Reply: kv.Reply{Resume: tkey(4)}}}, 1, 4},
-		{[]kv.Op{{Kind: kv.OpScan, Key: tkey(1), EndKey: tkey(9), Reply: kv.Reply{Resume: tkey(4)}, Reverse: true}}, 4, 9},
+		{[]kv.Op{{Kind: kv.OpScan, Key: tkey(1), EndKey: tkey(9), Resume: tkey(4)}}, 1, 4},
+		{[]kv.Op{{Kind: kv.OpScan, Key: tkey(1), EndKey: tkey(9), Resume: tkey(4), Reverse: true}}, 4, 9},
 		{[]kv.Op{{Kind: kv.OpEndTxn, Key: tkey(5), End: &kv.EndTxn{OnePhase: true, Reads: []keys.Span{{Start: tkey(8)}}}}}, 5, 8},
 	} {
 		first, last := bounds(&kv.Batch{Ops: c.ops})

@@ -923,7 +923,7 @@ func TestGarbageCollection(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, fmt.Sprint(490+i), v)
 	}
-	b := kv.Batch{Header: kv.Header{ReadTS: before.Add(-time.Hour)}, Ops: []kv.Op{{Kind: kv.OpGet, Key: tkey(1)}}}
+	b := kv.Batch{ReadTS: before.Add(-time.Hour), Ops: []kv.Op{{Kind: kv.OpGet, Key: tkey(1)}}}
 	_, ok := errors.AsType[*kv.BeforeGCError](n.sender.Send(context.Background(), &b))
 	require.True(t, ok)
 }

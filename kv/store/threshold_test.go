@@ -20,6 +20,6 @@ func TestMergeKeepsGCThreshold(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 1, versions)
 	c.merge(tkey(1))
-	b := kv.Batch{Header: kv.Header{ReadTS: then}, Ops: []kv.Op{{Kind: kv.OpGet, Key: tkey(7)}}}
+	b := kv.Batch{ReadTS: then, Ops: []kv.Op{{Kind: kv.OpGet, Key: tkey(7)}}}
 	require.ErrorAs(t, n.sender.Send(t.Context(), &b), new(*kv.BeforeGCError))
 }

@@ -37,7 +37,7 @@ func (qs *queues) processTidy(ctx context.Context, id keys.RangeID, h *handle) (
 	}
 	span, err := mvcc.NextToTidy(h.r.Engine(), untidy)
 	if err == nil {
-		err = h.r.Send(ctx, &kv.Batch{Header: kv.Header{RangeID: id}, Ops: []kv.Op{{Kind: kv.OpTidy, Key: span.Start, EndKey: span.End}}})
+		err = h.r.Send(ctx, &kv.Batch{RangeID: id, Ops: []kv.Op{{Kind: kv.OpTidy, Key: span.Start, EndKey: span.End}}})
 	}
 	if err != nil {
 		return 0, fmt.Errorf("tidy spilled versions: %w", err)

@@ -61,7 +61,7 @@ func (a *Service) clusterEncryption(ctx context.Context, rotate bool) (list []No
 
 // nodeEncryption returns the status of this node's store, after a rotation of its key if rotate is set.
 func (a *Service) nodeEncryption(ctx context.Context, rotate bool) (NodeEncryption, error) {
-	n := NodeEncryption{Node: a.Cluster.Identity.Node, Status: encryption.Status{State: "plain"}}
+	n := NodeEncryption{Node: a.Cluster.Identity.Node, State: "plain"}
 	if rotate {
 		if err := a.Folder.RotateKey(ctx); err != nil {
 			n.Error = err.Error()

@@ -24,8 +24,8 @@ func TestFullDiskAdvancesBackup(t *testing.T) {
 				Clock:    hlc.NewClock(func() int64 { return time.Now().UnixMicro() }, 0),
 				History:  changes.Local{},
 				DiskFull: func() bool { return time.Since(began) >= fullAfter },
-			}}
-			s.Full = "@daily"
+			},
+				Full: "@daily"}
 			early, err := s.awaitDue(t.Context(), ScheduleProgress{Backup: hlc.FromTime(began)}, began.Add(time.Hour))
 			require.NoError(t, err)
 			require.Equal(t, want, time.Since(began).Round(time.Second))

@@ -189,8 +189,8 @@ func (b *Service) ExportRows(ctx context.Context, sender kv.Sender, span keys.Sp
 func exportPage(ctx context.Context, sender kv.Sender, span keys.Span, at hlc.Timestamp, bytes int64, add func(backup.Record) error) (keys.Key, error) {
 	var rows kv.Rows
 	b := kv.Batch{
-		Header: kv.Header{ReadTS: at, MaxBytes: bytes},
-		Ops:    []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}},
+		ReadTS: at, MaxBytes: bytes,
+		Ops: []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: &rows}},
 	}
 	if err := sender.Send(ctx, &b); err != nil {
 		return nil, err

@@ -136,9 +136,9 @@ func TestEventsWaitForQuorum(t *testing.T) {
 
 func TestRetention(t *testing.T) {
 	now := time.Now()
-	rows := []row{{Event: Event{Kind: Node, Time: now.Add(-keptFor)}}, {Event: Event{Kind: Node, Time: now.Add(-time.Hour)}}}
+	rows := []row{{Kind: Node, Time: now.Add(-keptFor)}, {Kind: Node, Time: now.Add(-time.Hour)}}
 	for i := range keptPerKind + 1 {
-		rows = append(rows, row{Event: Event{Kind: Schema, Time: now.Add(time.Duration(i))}})
+		rows = append(rows, row{Kind: Schema, Time: now.Add(time.Duration(i))})
 	}
 	kept, expired := retain(rows, now)
 	require.Equal(t, []row{rows[0], rows[2]}, expired)

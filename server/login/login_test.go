@@ -30,7 +30,7 @@ func TestRulesNeedLease(t *testing.T) {
 		{"ada", "ada", false, errNoLease}, {"ada", "", true, errNoLease}, {"root", "", false, errNoLease}, {"root", "root", false, nil}, {"root", "", true, nil},
 	} {
 		a := &Authenticator{Catalog: unleased{}, Insecure: c.insecure}
-		_, err := a.Challenge(pgwire.Login{User: c.user, Peer: pgwire.Peer{Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, Certificate: c.certificate}})
+		_, err := a.Challenge(pgwire.Login{User: c.user, Addr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)}, Certificate: c.certificate})
 		require.Equal(t, c.want, err, "%+v", c)
 	}
 	_, _, err := (&Authenticator{Catalog: unleased{}}).Credentials("ada") // a client can delay its proof until the lease has expired

@@ -240,8 +240,8 @@ func (c *Cluster) Running() []int {
 // config returns the part of the configuration that all processes share.
 func (c *Cluster) config(fs vfs.FS, host *network.Host) server.Config {
 	return server.Config{
-		Simulation: server.Simulation{FS: fs, Network: host, Time: c.time, Clocks: new(clock)},
-		Insecure:   true, CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
+		FS: fs, Network: host, Time: c.time, Clocks: new(clock),
+		Insecure: true, CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20,
 	}
 }
 

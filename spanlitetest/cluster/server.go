@@ -92,7 +92,7 @@ func Serve(ctx context.Context, addr string, opts Options) (_ *Server, err error
 		return nil, err
 	}
 	s.control, err = server.Start(ctx, server.Config{
-		Simulation: server.Simulation{Functions: s.c.functions(0)}, SQLAddr: netip.AddrPortFrom(first.AddrPort().Addr().Unmap(), 0).String(),
+		Functions: s.c.functions(0), SQLAddr: netip.AddrPortFrom(first.AddrPort().Addr().Unmap(), 0).String(),
 		ListenAddr: "none", CacheBytes: 4 << 20, SQLMemoryBytes: 64 << 20, Logger: s.c.opts.Logger,
 	})
 	if err != nil {

@@ -150,7 +150,7 @@ func (a idCounter) traced(ctx context.Context, first, end ID) (bool, error) {
 	// A refresh from the beginning of time fails if a span has any committed version. With WaitError, it also fails at an intent. It passes
 	// pending spilled versions like buffered writes, whose IDs are just behind the counter.
 	now := a.c.db.Now()
-	b := kv.Batch{Header: kv.Header{Txn: &kv.TxnMeta{ReadTS: now, WriteTS: now, StartTS: now, UncertaintyLimit: now}, Wait: kv.WaitError}}
+	b := kv.Batch{Txn: &kv.TxnMeta{ReadTS: now, WriteTS: now, StartTS: now, UncertaintyLimit: now}, Wait: kv.WaitError}
 	add := func(start, end keys.Key) { b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRefresh, Key: start, EndKey: end}) }
 	add(DescriptorKey(first), DescriptorKey(end))
 	add(keys.TablePrefix(nil, uint32(first)), keys.TablePrefix(nil, uint32(end)))

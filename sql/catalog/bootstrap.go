@@ -16,7 +16,7 @@ func Bootstrap(ctx context.Context, txn Txn) error {
 		return err
 	}
 	role := func(id ID, name string) *Role {
-		return &Role{Header: Header{ID: id, Name: name}, Superuser: true, CreateDB: true, CreateRole: true,
+		return &Role{ID: id, Name: name, Superuser: true, CreateDB: true, CreateRole: true,
 			Inherit: true, Login: true, Replication: true, BypassRLS: true, ConnLimit: -1}
 	}
 	descs := []Descriptor{role(RoleRoot, RootUser), role(RolePostgres, "postgres")}
@@ -39,7 +39,7 @@ func Bootstrap(ctx context.Context, txn Txn) error {
 			}
 		}
 		descs = append(descs,
-			&Database{Header: Header{ID: db.id, Name: db.name, Owner: RoleRoot, Comment: db.comment, Grants: grants},
+			&Database{ID: db.id, Name: db.name, Owner: RoleRoot, Comment: db.comment, Grants: grants,
 				PublicSchema: db.schema, Template: db.template, NoConnections: db.id == DatabaseTemplate0, ConnLimit: -1})
 		public := NewPublicSchema()
 		public.ID, public.Database = db.schema, db.id
@@ -55,10 +55,10 @@ func Bootstrap(ctx context.Context, txn Txn) error {
 
 // NewPublicSchema returns the schema public of a new database. It belongs to the database owner.
 func NewPublicSchema() *Schema {
-	return &Schema{Header: Header{Name: PublicSchemaName, Owner: RoleDatabaseOwner, Comment: "standard public schema", Grants: []Grant{
+	return &Schema{Name: PublicSchemaName, Owner: RoleDatabaseOwner, Comment: "standard public schema", Grants: []Grant{
 		{Grantee: RoleDatabaseOwner, Grantor: RoleDatabaseOwner, Privileges: PrivUsage | PrivCreate},
 		{Grantor: RoleDatabaseOwner, Privileges: PrivUsage},
-	}}}
+	}}
 }
 
 // EmptySource is the catalog before Bootstrap. It never changes, and needs no lease.

@@ -99,7 +99,7 @@ func TestDescriptorRoundTrip(t *testing.T) {
 
 // TestDescriptorUnknownField checks that fields of later releases are skipped.
 func TestDescriptorUnknownField(t *testing.T) {
-	d := &Schema{Header: Header{ID: 77, Name: "s", Database: 5}}
+	d := &Schema{ID: 77, Name: "s", Database: 5}
 	enc := EncodeDescriptor(d)
 	enc = append(enc, 200<<1&0x7f|0x80, 200<<1>>7, 9)         // field 200, an integer
 	enc = append(enc, 201<<1&0x7f|1|0x80, 201<<1>>7, 2, 1, 2) // field 201, two bytes
@@ -171,7 +171,7 @@ func FuzzDecodeVersion(f *testing.F) {
 }
 
 func BenchmarkDecodeDescriptor(b *testing.B) {
-	t := &Table{Header: Header{ID: 20000, Name: "accounts", Schema: 2200, Database: 16380}}
+	t := &Table{ID: 20000, Name: "accounts", Schema: 2200, Database: 16380}
 	for i := range 8 {
 		t.Columns = append(t.Columns, Column{Num: AttNum(i + 1), Name: "column", Type: types.Int4})
 	}

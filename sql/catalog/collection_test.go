@@ -404,7 +404,7 @@ func TestCollectionAgainstModel(t *testing.T) {
 // TestLookupBeyondSnapshot checks that a name created by another node is found before this node's snapshot contains it.
 func TestLookupBeyondSnapshot(t *testing.T) {
 	h := newHarness(t, 1)
-	h.put(&Sequence{Header: Header{ID: 20000, Name: "s", Database: DatabaseDefault, Schema: SchemaPublic}, Type: types.Int8})
+	h.put(&Sequence{ID: 20000, Name: "s", Database: DatabaseDefault, Schema: SchemaPublic, Type: types.Int8})
 	h.commit()
 	other := NewCollection(h.peer, h.store, h.store.begin())
 	other.Path = h.coll.Path
@@ -441,7 +441,7 @@ func TestUserSchemaIsNotRead(t *testing.T) {
 }
 
 func tableFor(h *harness, id ID) *Table {
-	h.put(&Table{Header: Header{ID: id, Name: "t", Database: DatabaseDefault, Schema: SchemaPublic},
+	h.put(&Table{ID: id, Name: "t", Database: DatabaseDefault, Schema: SchemaPublic,
 		Columns: []Column{{Num: 1, Name: "k", Type: types.Int4}},
 		Primary: Index{ID: 1, OID: id + 1, Hidden: true, Columns: []IndexColumn{{Num: 1, Type: types.Int4}}}})
 	h.commit()
@@ -555,9 +555,9 @@ func TestSchemaLockExcludesUsers(t *testing.T) {
 func TestSearchPath(t *testing.T) {
 	ctx := context.Background()
 	h := newHarness(t, 4)
-	h.put(&Schema{Header: Header{ID: 20010, Name: "root", Database: DatabaseDefault}})
-	h.put(&Sequence{Header: Header{ID: 20011, Name: "s", Database: DatabaseDefault, Schema: 20010}, Type: types.Int8})
-	h.put(&Sequence{Header: Header{ID: 20012, Name: "s", Database: DatabaseDefault, Schema: SchemaPublic}, Type: types.Int8})
+	h.put(&Schema{ID: 20010, Name: "root", Database: DatabaseDefault})
+	h.put(&Sequence{ID: 20011, Name: "s", Database: DatabaseDefault, Schema: 20010, Type: types.Int8})
+	h.put(&Sequence{ID: 20012, Name: "s", Database: DatabaseDefault, Schema: SchemaPublic, Type: types.Int8})
 	h.coll.Path.Schemas = []string{"$user", "nowhere", "public", "public"}
 	for path, want := range map[string]ID{"$user": 20011, "public": 20012} {
 		h.coll.Path.Schemas = []string{path, "nowhere", "public", "root"}
@@ -585,12 +585,12 @@ func TestCatalogSize(t *testing.T) {
 	id := ID(1 << 20)
 	role := func() ID {
 		id++
-		e.Put(&Role{Header: Header{ID: id, Name: fmt.Sprint("role", id)}})
+		e.Put(&Role{ID: id, Name: fmt.Sprint("role", id)})
 		return id
 	}
 	own := func(role ID, size int) {
 		id++
-		e.Put(&Schema{Header: Header{ID: id, Name: fmt.Sprint("schema", id), Database: DatabaseDefault, Owner: role, size: size}})
+		e.Put(&Schema{ID: id, Name: fmt.Sprint("schema", id), Database: DatabaseDefault, Owner: role, size: size})
 	}
 	eve, eve2, ann := role(), role(), role()
 	own(ann, 1<<20)

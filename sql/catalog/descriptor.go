@@ -583,7 +583,7 @@ func (t *Type) ValueRow() *Table { return ValueRow(t.Domain.Base) }
 
 // ValueRow returns a table whose only column is the value of a domain over base.
 func ValueRow(base *types.T) *Table {
-	return &Table{Header: Header{Name: ValueRowName}, Columns: []Column{{Num: 1, Name: "value", Type: base}}}
+	return &Table{Name: ValueRowName, Columns: []Column{{Num: 1, Name: "value", Type: base}}}
 }
 
 // ValueRowName is the name of the tables that ValueRow returns. No other table has it.

@@ -156,7 +156,7 @@ func extensionWithView(view string) string {
 
 // BuiltinExtensions are installed in every database. Their objects are in pg_catalog.
 var BuiltinExtensions = []*Extension{{Release: plpgsql.Release,
-	Header: Header{ID: 13559, Name: plpgsql.Name, Schema: SchemaPgCatalog, Owner: RoleRoot, Comment: plpgsql.Comment}}}
+	ID: 13559, Name: plpgsql.Name, Schema: SchemaPgCatalog, Owner: RoleRoot, Comment: plpgsql.Comment}}
 
 // IsBuiltinExtension reports whether an extension is one of BuiltinExtensions.
 func IsBuiltinExtension(name string) bool {

@@ -592,8 +592,8 @@ func (c *Collection) LookupOIDOrType(ctx context.Context, name Name) (ID, error)
 }
 
 var (
-	pgCatalogSchema   = &Schema{Header: Header{ID: SchemaPgCatalog, Name: PgCatalogName, Version: 1, Owner: RoleRoot, Comment: "system catalog schema", Grants: builtinSchemaGrants}}
-	informationSchema = &Schema{Header: Header{ID: SchemaInformationSchema, Name: InformationSchemaName, Version: 1, Owner: RoleRoot, Grants: builtinSchemaGrants}}
+	pgCatalogSchema   = &Schema{ID: SchemaPgCatalog, Name: PgCatalogName, Version: 1, Owner: RoleRoot, Comment: "system catalog schema", Grants: builtinSchemaGrants}
+	informationSchema = &Schema{ID: SchemaInformationSchema, Name: InformationSchemaName, Version: 1, Owner: RoleRoot, Grants: builtinSchemaGrants}
 
 	builtinSchemaGrants = append(BuiltinGrants(KindSchema, RoleRoot), Grant{Grantor: RoleRoot, Privileges: PrivUsage})
 )

@@ -22,14 +22,14 @@ var errPast = sqlstate.New(sqlstate.ReadOnlySQLTransaction, "cannot write to the
 
 // Get implements Txn.
 func (t PastTxn) Get(ctx context.Context, key []byte, _ kv.LockStrength) ([]byte, bool, error) {
-	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
+	b := kv.Batch{ReadTS: t.At, Ops: []kv.Op{{Kind: kv.OpGet, Key: key}}}
 	err := t.Sender.Send(ctx, &b)
 	return b.Ops[0].Value, b.Ops[0].Found, err
 }
 
 // GetMany implements Txn.
 func (t PastTxn) GetMany(ctx context.Context, keys [][]byte, _ kv.LockStrength, fn func(int, []byte) error) error {
-	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: make([]kv.Op, len(keys))}
+	b := kv.Batch{ReadTS: t.At, Ops: make([]kv.Op, len(keys))}
 	for i, key := range keys {
 		b.Ops[i] = kv.Op{Kind: kv.OpGet, Key: key}
 	}
@@ -42,7 +42,7 @@ func (t PastTxn) GetMany(ctx context.Context, keys [][]byte, _ kv.LockStrength, 
 
 // ScanPage implements Txn.
 func (t PastTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64, dst *kv.Rows) ([]byte, error) {
-	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, Rows: dst}}}
+	b := kv.Batch{ReadTS: t.At, Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: end, MaxRows: maxRows, Rows: dst}}}
 	if maxRows == 0 {
 		b.Ops[0].MaxBytes = pastPageBytes
 	}
@@ -53,7 +53,7 @@ func (t PastTxn) ScanPage(ctx context.Context, start, end []byte, maxRows int64,
 // ScanChanges implements ChangeScanner.
 func (t PastTxn) ScanChanges(ctx context.Context, start, end []byte, since hlc.Timestamp, dst *kv.Rows) ([]byte, error) {
 	op := kv.Op{Kind: kv.OpScan, Key: start, EndKey: end, Mode: kv.ScanChanges, RefreshFrom: since, MaxBytes: pastPageBytes, Rows: dst}
-	b := kv.Batch{Header: kv.Header{ReadTS: t.At}, Ops: []kv.Op{op}}
+	b := kv.Batch{ReadTS: t.At, Ops: []kv.Op{op}}
 	err := t.Sender.Send(ctx, &b)
 	return slices.Clone(b.Ops[0].Resume), err
 }

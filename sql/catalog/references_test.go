@@ -61,13 +61,13 @@ func TestReferencesDecodeOnlyTrees(t *testing.T) {
 	const id = ID(77777)
 	tree := ast.Encode(&ast.FuncCall{OID: ast.OID(id)})
 	for _, part := range []any{
-		&View{Query: tree}, &Table{StoredQuery: StoredQuery{Query: tree}}, &Rule{Actions: []string{tree}}, &Rule{When: &Expr{SQL: tree}},
+		&View{Query: tree}, &Table{Query: tree}, &Rule{Actions: []string{tree}}, &Rule{When: &Expr{SQL: tree}},
 		&Function{Body: tree, Standard: 'a'},
 	} {
 		assert.Contains(t, References(part), id, "%T", part)
 	}
 	for _, part := range []any{
-		&View{Header: Header{Comment: tree}}, &Function{Body: tree}, &Trigger{Args: []string{tree}}, &Database{Settings: []Param{{Value: tree}}},
+		&View{Comment: tree}, &Function{Body: tree}, &Trigger{Args: []string{tree}}, &Database{Settings: []Param{{Value: tree}}},
 	} {
 		assert.NotContains(t, References(part), id, "%T", part)
 	}

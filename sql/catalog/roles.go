@@ -60,7 +60,7 @@ var PredefinedRoles = []*Role{
 const firstMembership ID = 10308
 
 func predefined(id ID, name string, memberOf ...ID) *Role {
-	r := &Role{Header: Header{ID: id, Name: name, Version: 1}, Inherit: true, ConnLimit: -1}
+	r := &Role{ID: id, Name: name, Version: 1, Inherit: true, ConnLimit: -1}
 	for i, group := range memberOf {
 		r.MemberOf = append(r.MemberOf, Membership{Role: group, Grantor: RoleRoot, OID: firstMembership + ID(i), Inherit: true, Set: true})
 	}

@@ -17,7 +17,7 @@ end`),
 }
 
 func triggerFunction(id ID, name, body string) *Function {
-	return &Function{Header: Header{ID: id, Name: name, Version: 1, Schema: SchemaPgCatalog, Owner: RoleRoot}, Result: types.Trigger, Volatility: 'v',
+	return &Function{ID: id, Name: name, Version: 1, Schema: SchemaPgCatalog, Owner: RoleRoot, Result: types.Trigger, Volatility: 'v',
 		Parallel: 's', Language: LanguagePLpgSQL, Settings: []Param{{Name: "search_path", Value: "pg_catalog"}}, Body: body}
 }
 

@@ -50,7 +50,7 @@ func (u *Unreadable) Err() error {
 
 // Span returns the span of the table's data. The result is false if the object is not a table.
 func (u *Unreadable) Span() (keys.Span, bool) {
-	t := Table{Header: Header{ID: u.ID}}
+	t := Table{ID: u.ID}
 	return t.Span(), u.Kind == KindTable || u.Kind == 0
 }
 

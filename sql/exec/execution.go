@@ -45,7 +45,7 @@ func (e *Env) NewContext(st run.Statement) Context {
 	if !e.checked {
 		e.check()
 	}
-	return Context{Context: e.Env.NewContext(st), Options: write.Options{Session: &e.Session}, remote: e.Remote}
+	return Context{Context: e.Env.NewContext(st), Session: &e.Session, remote: e.Remote}
 }
 
 // check finds the fields by reflection, so that it also covers those that are added later.

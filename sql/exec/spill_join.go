@@ -129,7 +129,7 @@ func (s *spilledJoin) joinPart(p int, outTypes []*types.T) error {
 		return nil
 	}
 	numbered := run.NewBatch(append([]*types.T{types.Int8}, h.n.Left.Phys().Types()...))
-	left := &numberedReader{s: s, spillReader: spillReader{r: h.r, run: s.left[p], b: numbered}}
+	left := &numberedReader{s: s, r: h.r, run: s.left[p], b: numbered}
 	right := &spillReader{r: h.r, run: s.right[p], b: run.NewBatch(h.n.Right.Phys().Types())}
 	sub := newHashJoin(h.r, h.n, left, right)
 	sub.level = h.level + 1

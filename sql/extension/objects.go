@@ -43,7 +43,7 @@ func withSignature(functions []*expr.Function, name string, args []*types.T) *ex
 
 func describeFunction(f *expr.Function) *catalog.Function {
 	d := &catalog.Function{
-		Header: catalog.Header{ID: catalog.ID(f.OID), Name: f.Name},
+		ID: catalog.ID(f.OID), Name: f.Name,
 		Result: f.Ret, ReturnsSet: f.Kind == expr.SetFunction, Strict: !f.NotStrict, Volatility: "isv"[f.Volatility], Parallel: 's',
 		Language: catalog.LanguageC, Library: "$libdir/" + f.Extension, Body: cmp.Or(f.Symbol, f.Name),
 	}
@@ -63,7 +63,7 @@ func describeFunction(f *expr.Function) *catalog.Function {
 	}
 	if f.Kind == expr.AggregateFunction {
 		d.Language, d.Library, d.Body, d.Strict = catalog.LanguageInternal, "", "", false
-		d.Aggregate = &catalog.Aggregate{AggregateState: catalog.AggregateState{Type: types.ByOID(types.OIDInternal), FinalModify: 'r'}}
+		d.Aggregate = &catalog.Aggregate{Type: types.ByOID(types.OIDInternal), FinalModify: 'r'}
 	}
 	return d
 }
@@ -77,7 +77,7 @@ func describeOperator(o *expr.Operator, functions []*expr.Function, operators []
 		}
 		return catalog.ExtensionObjectID(catalog.KindOperator, name, args...)
 	}
-	d := &catalog.Operator{Header: catalog.Header{ID: find(o.Name, operands(o)), Name: o.Name}, Right: catalog.ID(o.Right.OID),
+	d := &catalog.Operator{ID: find(o.Name, operands(o)), Name: o.Name, Right: catalog.ID(o.Right.OID),
 		Result: catalog.ID(o.Fn.Ret.OID), Function: catalog.ID(o.Fn.OID), Negator: find(o.Negator, operands(o))}
 	if o.Left != nil {
 		d.Left, d.Commutator = catalog.ID(o.Left.OID), find(o.Commutator, []*types.T{o.Right, o.Left})
@@ -100,7 +100,7 @@ func operands(o *expr.Operator) []*types.T {
 
 // describeCast shows a function for a cast if the extension has one with a conventional name, such as hstore or hstore_to_json.
 func describeCast(c types.CastDefinition, functions []*expr.Function) *catalog.Cast {
-	d := &catalog.Cast{Header: catalog.Header{ID: catalog.ExtensionObjectID(catalog.KindCast, "", c.From, c.To)},
+	d := &catalog.Cast{ID: catalog.ExtensionObjectID(catalog.KindCast, "", c.From, c.To),
 		Source: catalog.ID(c.From.OID), Target: catalog.ID(c.To.OID), Method: 'i',
 		Context: map[types.CastContext]byte{types.CastImplicit: 'i', types.CastAssignment: 'a', types.CastExplicit: 'e'}[c.Context]}
 	if c.Fn == nil || c.From.Category == types.CatString && c.To.Category == types.CatString {
@@ -118,7 +118,7 @@ func describeCast(c types.CastDefinition, functions []*expr.Function) *catalog.C
 // classes returns the operator classes of e. Each has a family with the same name.
 func (e *Extension) classes() (all []catalog.Descriptor) {
 	add := func(method, name string, t *types.T, isDefault bool) {
-		family := &catalog.OperatorGroup{Header: catalog.Header{ID: catalog.ExtensionGroupID(catalog.KindOperatorFamily, method, name), Name: name}, Method: method}
+		family := &catalog.OperatorGroup{ID: catalog.ExtensionGroupID(catalog.KindOperatorFamily, method, name), Name: name, Method: method}
 		class := *family
 		class.ID, class.Family, class.Type, class.Default = catalog.ExtensionGroupID(catalog.KindOperatorClass, method, name), family.ID, catalog.ID(t.OID), isDefault
 		all = append(all, family, &class)

@@ -10,7 +10,7 @@ import (
 
 var runnerJob = Job{
 	ID: 7, Kind: Backup, Status: Failed, Epoch: 2, Cluster: "c", Creator: 10, Description: "d", Payload: []byte("p"), Code: "XX000",
-	Error: "e", Finished: 9, State: State{Progress: []byte("q"), Step: "s", Fraction: 0.5, HighWater: 3, Protected: 4},
+	Error: "e", Finished: 9, Progress: []byte("q"), Step: "s", Fraction: 0.5, HighWater: 3, Protected: 4,
 }
 
 // FuzzDecode checks that Decode accepts any value without a panic, and that Encode is its inverse.

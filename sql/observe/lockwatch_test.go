@@ -32,7 +32,7 @@ func TestWaitIsReportedAfterThreshold(t *testing.T) {
 }
 
 func TestQueueText(t *testing.T) {
-	w := &WaitInfo{Waiter: TxnRef{PID: 3}, Blockers: []BlockerRef{{TxnRef: TxnRef{PID: 1}}, {TxnRef: TxnRef{PID: 2}, Waiting: true}}}
+	w := &WaitInfo{Waiter: TxnRef{PID: 3}, Blockers: []BlockerRef{{PID: 1}, {PID: 2, Waiting: true}}}
 	require.Equal(t, "Process holding the lock: 1. Wait queue: 2, 3.", queueText(w))
 	w.Blockers[1].Waiting = false
 	require.Equal(t, "Processes holding the lock: 1, 2. Wait queue: 3.", queueText(w))

@@ -190,7 +190,7 @@ func (pa *Past) planPast(pc *bind.Context, q *bind.PastQuery) (*catalog.Virtual,
 	if err != nil {
 		return nil, nil, err
 	}
-	rel := &catalog.Virtual{Header: catalog.Header{Name: "*PAST*"}, Kind: 'v'}
+	rel := &catalog.Virtual{Name: "*PAST*", Kind: 'v'}
 	coll := pa.state.Catalog()
 	result := make([]plan.ResultColumn, len(physical.Result))
 	columns := make([]pastColumn, len(result))

@@ -187,7 +187,7 @@ func (g *Gateway) routeOf(st *Statement, snapshot *catalog.Snapshot) (r route) {
 	}
 	if spreads && reads && f.small && !g.node.profiles.find(keyOf(st)).avoidsFollowers() {
 		if node := placer.follower(f.accesses, g.replicaChoice); node != 0 {
-			r.tasks, r.spread = append(g.tasks[:0], task{site: site{node: node}, subtree: p.Root}), true
+			r.tasks, r.spread = append(g.tasks[:0], task{node: node, subtree: p.Root}), true
 			return r
 		}
 	}

@@ -38,7 +38,7 @@ func (p *placer) divideLimit(limit *plan.PLimit) []task {
 	if order == nil || !hasPlainCount(limit) || prunes(order) || !portable(order.Phys().Types()) {
 		return nil
 	}
-	model := task{part: part{returns: firstRows, root: limit.ID}, subtree: order}
+	model := task{returns: firstRows, root: limit.ID, subtree: order}
 	if sort, ok := order.(*plan.PSort); ok {
 		return p.divide(sort.Input, model, bytesOf(limit))
 	}

@@ -56,7 +56,7 @@ func (p *placer) divideGroups(agg *plan.PAggregate) []task {
 	if !scan.Mergeable(agg) || slices.ContainsFunc(keys, (*types.T).IsDomain) || !portable(keys) {
 		return nil
 	}
-	return p.divide(agg.Input, task{part: part{returns: partialGroups, root: agg.ID}, subtree: agg}, bytesOf(agg))
+	return p.divide(agg.Input, task{returns: partialGroups, root: agg.ID, subtree: agg}, bytesOf(agg))
 }
 
 // divide plans how to run an aggregation or a limit over a partitioned table on all nodes that store its partitions. The parameter input is

@@ -493,7 +493,7 @@ func (x *interpreter) utility(st *parser.Statement, args Arguments) (int64, erro
 
 // Query implements expr.Routines.
 func (r *Runner) Query(ec *expr.EvalContext, name, text string, read expr.QueryReader) error {
-	f := &catalog.Function{Header: catalog.Header{Name: name}, Language: catalog.LanguagePLpgSQL, Volatility: 's'}
+	f := &catalog.Function{Name: name, Language: catalog.LanguagePLpgSQL, Volatility: 's'}
 	err := r.host.Enter(f, nil, func() error {
 		statements, err := r.parseSQL(text)
 		if err != nil {

@@ -191,7 +191,7 @@ func (u *Runner) createSchedule(source *parser.Statement, st *ast.CreateSchedule
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be superuser to rehearse restores")
 	}
 	err = u.Backups.CreateSchedule(u.State.Ctx, BackupSchedule{
-		BackupTarget: BackupTarget{URL: st.URL, KeyFile: o.keyFile}, Name: st.Name, Recurring: st.Recurring, Full: st.Full,
+		URL: st.URL, KeyFile: o.keyFile, Name: st.Name, Recurring: st.Recurring, Full: st.Full,
 		Archive: o.archive, Retention: o.retention, Rehearse: o.rehearse, Creator: u.State.UserID,
 	})
 	return u.scheduleChanged(source, err, st.IfNotExists, sqlstate.DuplicateObject)

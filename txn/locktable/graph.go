@@ -199,7 +199,7 @@ func (g *Graph) Waiting(id kv.TxnID) bool {
 // If txn is chosen to break a deadlock, Await cancels the context of the wait, and returns a *kv.DeadlockError.
 func (g *Graph) Await(ctx context.Context, txn *kv.TxnMeta, blockers func() []Blocker, wait func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(ctx)
-	w := &Waiter{demand: demand{id: txn.ID}, siblings: txn.Siblings, age: *txn, awaited: blockers, cancel: cancel}
+	w := &Waiter{id: txn.ID, siblings: txn.Siblings, age: *txn, awaited: blockers, cancel: cancel}
 	g.add(w)
 	var probes sync.WaitGroup
 	probes.Go(func() {

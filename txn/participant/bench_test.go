@@ -17,7 +17,7 @@ func benchCluster(b testing.TB, n int) (*cluster, [][]byte) {
 	value := make([]byte, 100)
 	for i := 0; i < n; i += 1000 {
 		t := c.begin(kv.Serializable)
-		batch := kv.Batch{Header: kv.Header{Txn: t}}
+		batch := kv.Batch{Txn: t}
 		for j := i; j < min(i+1000, n); j++ {
 			ks[j] = binary.BigEndian.AppendUint64(keys.IndexPrefix(nil, 100, 1), uint64(j))
 			batch.Ops = append(batch.Ops, kv.Op{Kind: kv.OpPut, Key: ks[j], Value: value})
@@ -33,7 +33,7 @@ func BenchmarkReplicaGet(b *testing.B) {
 	c, ks := benchCluster(b, 10000)
 	r := c.ranges[0]
 	t := c.begin(kv.Serializable)
-	batch := kv.Batch{Header: kv.Header{Txn: t}, Ops: []kv.Op{{Kind: kv.OpGet}}}
+	batch := kv.Batch{Txn: t, Ops: []kv.Op{{Kind: kv.OpGet}}}
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		batch.Ops[0].Key = ks[i*7919%len(ks)]
@@ -80,7 +80,7 @@ func BenchmarkReplicaOnePhaseCommit(b *testing.B) {
 func TestGetAllocations(t *testing.T) {
 	c, ks := benchCluster(t, 100)
 	r := c.ranges[0]
-	batch := kv.Batch{Header: kv.Header{Txn: c.begin(kv.Serializable)}, Ops: []kv.Op{{Kind: kv.OpGet, Key: ks[5]}}}
+	batch := kv.Batch{Txn: c.begin(kv.Serializable), Ops: []kv.Op{{Kind: kv.OpGet, Key: ks[5]}}}
 	n := testing.AllocsPerRun(1000, func() {
 		if err := r.Send(bg, &batch); err != nil {
 			t.Fatal(err)

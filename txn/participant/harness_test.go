@@ -237,7 +237,7 @@ func (c *cluster) begin(iso kv.Isolation) *kv.TxnMeta {
 }
 
 func (c *cluster) get(ctx context.Context, t *kv.TxnMeta, k string) (string, error) {
-	b := kv.Batch{Header: kv.Header{Txn: t}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k)}}}
+	b := kv.Batch{Txn: t, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k)}}}
 	if err := c.Send(ctx, &b); err != nil {
 		return "", err
 	}
@@ -257,7 +257,7 @@ func (c *cluster) lockWait(ctx context.Context, t *kv.TxnMeta, k string, s kv.Lo
 	if t.Anchor == nil {
 		t.Anchor = key(k)
 	}
-	b := kv.Batch{Header: kv.Header{Txn: t, Wait: wait}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k), Lock: s, Seq: t.Seq}}}
+	b := kv.Batch{Txn: t, Wait: wait, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k), Lock: s, Seq: t.Seq}}}
 	if err := c.Send(ctx, &b); err != nil {
 		return "", kv.LockedKey{}, err
 	}
@@ -270,7 +270,7 @@ func (c *cluster) lockWait(ctx context.Context, t *kv.TxnMeta, k string, s kv.Lo
 
 // commit sends a one-phase commit.
 func (c *cluster) commit(ctx context.Context, t *kv.TxnMeta, end kv.EndTxn, puts ...string) error {
-	b := kv.Batch{Header: kv.Header{Txn: t}}
+	b := kv.Batch{Txn: t}
 	for i := 0; i < len(puts); i += 2 {
 		o := kv.Op{Kind: kv.OpPut, Key: key(puts[i]), Value: []byte(puts[i+1])}
 		if puts[i+1] == "" {

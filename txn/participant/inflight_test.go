@@ -27,7 +27,7 @@ func (c *cluster) startScan(t *testing.T, txn *kv.TxnMeta) chan int {
 	count := make(chan int, 1)
 	go func() {
 		var rows kv.Rows
-		b := kv.Batch{Header: kv.Header{Txn: txn}, Ops: []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("z"), Rows: &rows}}}
+		b := kv.Batch{Txn: txn, Ops: []kv.Op{{Kind: kv.OpScan, Key: key("a"), EndKey: key("z"), Rows: &rows}}}
 		if c.Send(t.Context(), &b) != nil {
 			rows.Count = -1
 		}
@@ -72,7 +72,7 @@ func TestSkipLockedBesideCommit(t *testing.T) {
 		_, _, err := c.lock(t.Context(), first, "a", kv.LockUpdate)
 		require.NoError(t, err)
 		release := c.holdCommit(t, first, "a", "done")
-		b := kv.Batch{Header: kv.Header{Txn: second, Wait: kv.WaitSkipLocked}, Ops: []kv.Op{
+		b := kv.Batch{Txn: second, Wait: kv.WaitSkipLocked, Ops: []kv.Op{
 			{Kind: kv.OpGet, Key: key("a"), Lock: kv.LockUpdate, Seq: 1}, {Kind: kv.OpGet, Key: key("b"), Lock: kv.LockUpdate, Seq: 2},
 		}}
 		require.NoError(t, c.Send(t.Context(), &b))

@@ -23,13 +23,13 @@ func (c *cluster) write(t *kv.TxnMeta, k, v string) error {
 		t.Anchor = key(k)
 	}
 	t.Seq++
-	b := kv.Batch{Header: kv.Header{Txn: t}, Ops: []kv.Op{{Kind: kv.OpPut, Key: key(k), Value: []byte(v), Seq: t.Seq}}}
+	b := kv.Batch{Txn: t, Ops: []kv.Op{{Kind: kv.OpPut, Key: key(k), Value: []byte(v), Seq: t.Seq}}}
 	return c.Send(bg, &b)
 }
 
 // end ends a transaction with its record.
 func (c *cluster) end(t *kv.TxnMeta, end kv.EndTxn) (kv.TxnStatus, error) {
-	b := kv.Batch{Header: kv.Header{Txn: t}, Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: t.Anchor, End: &end}}}
+	b := kv.Batch{Txn: t, Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: t.Anchor, End: &end}}}
 	err := c.Send(bg, &b)
 	return b.Ops[0].TxnStatus, err
 }
@@ -154,7 +154,7 @@ func TestPushSilent(t *testing.T) {
 	tx := c.begin(kv.Serializable)
 	require.NoError(t, c.write(tx, "a", "1"))
 	c.advance(4 * time.Second)
-	beat := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: tx.Anchor}}}
+	beat := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: tx.Anchor}}}
 	require.NoError(t, c.Send(bg, &beat))
 	require.Equal(t, kv.TxnPending, beat.Ops[0].TxnStatus)
 	c.advance(4 * time.Second)
@@ -216,7 +216,7 @@ func TestRefresh(t *testing.T) {
 	c.put("k5", "x")
 	tx.WriteTS = c.clock.Now()
 	send := func(s keys.Span) error {
-		b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: from}}}
+		b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpRefresh, Key: s.Start, EndKey: s.End, RefreshFrom: from}}}
 		return c.Send(bg, &b)
 	}
 	var failed *kv.RefreshFailedError
@@ -348,7 +348,7 @@ func TestLockingScan(t *testing.T) {
 	_, _, err := c.lock(bg, holder, "k2", kv.LockUpdate)
 	require.NoError(t, err)
 	scan := func(tx *kv.TxnMeta, wait kv.WaitPolicy, limit int64) ([]string, hlc.Timestamp, error) {
-		b := kv.Batch{Header: kv.Header{Txn: tx, Wait: wait}, Ops: []kv.Op{{Kind: kv.OpScan, Key: key("k"), EndKey: key("l"),
+		b := kv.Batch{Txn: tx, Wait: wait, Ops: []kv.Op{{Kind: kv.OpScan, Key: key("k"), EndKey: key("l"),
 			Lock: kv.LockNoKeyUpdate, Rows: new(kv.Rows), Seq: 1, MaxRows: limit}}}
 		if err := c.Send(bg, &b); err != nil {
 			return nil, 0, err
@@ -370,7 +370,7 @@ func TestLockingScan(t *testing.T) {
 	got, _, err := scan(skip, kv.WaitSkipLocked, 2)
 	require.NoError(t, err)
 	require.Equal(t, []string{"k1", "k3"}, got)
-	unlock := kv.Batch{Header: kv.Header{Txn: skip}, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("k"), EndKey: key("l")}}}
+	unlock := kv.Batch{Txn: skip, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("k"), EndKey: key("l")}}}
 	require.NoError(t, c.Send(bg, &unlock))
 
 	// This scan waits, and then sees everything that the holder has done, including deletions.
@@ -449,7 +449,7 @@ func TestLargeTransactionIsCleared(t *testing.T) {
 			c := newCluster(t)
 			tx := c.begin(kv.Serializable)
 			tx.Anchor = key("a")
-			b := kv.Batch{Header: kv.Header{Txn: tx}}
+			b := kv.Batch{Txn: tx}
 			for i := range rows {
 				b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: key(fmt.Sprintf("a%06d", i)), Value: []byte("v"), Seq: uint32(i + 1)})
 			}
@@ -461,7 +461,7 @@ func TestLargeTransactionIsCleared(t *testing.T) {
 				r.p.markLargeCommitted(tx)
 			}
 			before, _ := r.AppliedIndex()
-			met := kv.Batch{Header: kv.Header{Txn: c.begin(kv.ReadCommitted)}, Ops: test.ops}
+			met := kv.Batch{Txn: c.begin(kv.ReadCommitted), Ops: test.ops}
 			met.Txn.Anchor = key("a")
 			require.NoError(t, c.Send(bg, &met))
 			if o := &met.Ops[0]; o.Kind == kv.OpScan {
@@ -486,7 +486,7 @@ func TestMissedCommitLeavesOthersLocked(t *testing.T) {
 	require.NoError(t, c.write(open, "b", "1"))
 	p.markLargeCommitted(done)
 
-	b := kv.Batch{Header: kv.Header{Txn: c.begin(kv.ReadCommitted)}}
+	b := kv.Batch{Txn: c.begin(kv.ReadCommitted)}
 	e := evaluation{p: p, req: &replica.Request{Batch: &b, Cache: p.r.TimestampCache()}, b: &b, st: &request{pushTS: c.clock.Now()}}
 	err = e.conflict(&kv.IntentError{Intents: []kv.Conflict{{Key: key("a"), Holder: *done}, {Key: key("b"), Holder: *open}}})
 	require.ErrorIs(t, err, replica.ErrConflict)
@@ -529,14 +529,14 @@ func TestIntentsOverLock(t *testing.T) {
 			lock.Kind, lock.EndKey = kv.OpScan, key(k+"x")
 		}
 		tx.Anchor = key("a")
-		b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{lock}}
+		b := kv.Batch{Txn: tx, Ops: []kv.Op{lock}}
 		require.NoError(t, c.Send(bg, &b))
 		require.False(t, tx.ReadTS < b.Ops[0].TS)
 		for _, w := range []struct {
 			seq   uint32
 			value string
 		}{{2, "first"}, {2, "first"}, {3, "second"}} {
-			b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpPut, Key: key(k), Value: []byte(w.value), Seq: w.seq,
+			b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpPut, Key: key(k), Value: []byte(w.value), Seq: w.seq,
 				Lock: kv.LockUpdate, TS: b.Ops[0].TS, Until: b.Ops[0].Until}}}
 			require.NoError(t, c.Send(bg, &b))
 		}

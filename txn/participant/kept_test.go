@@ -19,7 +19,7 @@ func TestKeptLock(t *testing.T) {
 		holder.Anchor = key("a")
 		_, l, err := c.lock(bg, holder, "z", kv.LockShare)
 		require.NoError(t, err)
-		keep := kv.Batch{Header: kv.Header{Txn: holder}, Ops: []kv.Op{
+		keep := kv.Batch{Txn: holder, Ops: []kv.Op{
 			{Kind: kv.OpKeepLock, Key: l.Key, Lock: l.Strength, Seq: l.Seq, RefreshFrom: l.ReadTS, Until: l.Until}}}
 		require.NoError(t, c.Send(bg, &keep))
 
@@ -34,7 +34,7 @@ func TestKeptLock(t *testing.T) {
 			} else {
 				require.ErrorAs(t, err, new(*kv.LockNotAvailableError))
 			}
-			unlock := kv.Batch{Header: kv.Header{Txn: other}, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("z")}}}
+			unlock := kv.Batch{Txn: other, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("z")}}}
 			require.NoError(t, c.Send(bg, &unlock))
 		}
 		free(false)

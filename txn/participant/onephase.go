@@ -92,7 +92,7 @@ func (e *evaluation) onePhase(end *kv.EndTxn) error {
 	if len(end.InFlight) > 0 {
 		e.writeReceipt(&e.b.Ops[last])
 	} else if e.w != nil {
-		e.req.Outcomes = append(e.req.Outcomes, outcome.Commit{Outcome: outcome.Outcome{ID: t.ID, TS: commit, At: end.SentAt}, Memo: end.Memo})
+		e.req.Outcomes = append(e.req.Outcomes, outcome.Commit{ID: t.ID, TS: commit, At: end.SentAt, Memo: end.Memo})
 	}
 	return nil
 }

@@ -70,7 +70,7 @@ func TestCommitsInOrder(t *testing.T) {
 
 	early, spread := c.begin(kv.ReadCommitted), c.begin(kv.ReadCommitted)
 	spread.Anchor = key("log/c")
-	b := kv.Batch{Header: kv.Header{Txn: spread}, Ops: []kv.Op{{Kind: kv.OpPut, Key: key("log/c"), Value: []byte("1"), Seq: 1}}}
+	b := kv.Batch{Txn: spread, Ops: []kv.Op{{Kind: kv.OpPut, Key: key("log/c"), Value: []byte("1"), Seq: 1}}}
 	require.NoError(t, c.Send(bg, &b))
 	require.True(t, b.Ops[0].Found, "the leaseholder wants to hear of the commit at once")
 	require.NoError(t, c.commit(bg, early, reads(), "log/d", "1"))
@@ -114,7 +114,7 @@ func TestPhantom(t *testing.T) {
 	c := newCluster(t)
 	t1, t2 := c.begin(kv.Serializable), c.begin(kv.Serializable)
 	for _, tx := range []*kv.TxnMeta{t1, t2} {
-		b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpScan, Key: key("k"), EndKey: key("l"), Rows: new(kv.Rows)}}}
+		b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpScan, Key: key("k"), EndKey: key("l"), Rows: new(kv.Rows)}}}
 		require.NoError(t, c.Send(bg, &b))
 		require.Zero(t, b.Ops[0].Rows.Count)
 	}
@@ -377,7 +377,7 @@ func TestLocksOfSilentGateway(t *testing.T) {
 			p.cfg.Coordinator = func(*kv.TxnMeta, keys.Key) CoordinatorState { return CoordinatorSilent }
 			writer, holder := c.begin(kv.ReadCommitted), c.begin(kv.ReadCommitted)
 			send := func(o kv.Op) (until hlc.Timestamp) {
-				b := kv.Batch{Header: kv.Header{Txn: holder}, Ops: []kv.Op{o}}
+				b := kv.Batch{Txn: holder, Ops: []kv.Op{o}}
 				require.NoError(t, c.Send(bg, &b))
 				return max(b.Ops[0].Until, b.Ops[0].TS)
 			}

@@ -50,7 +50,7 @@ func (p *Participant) push(ctx context.Context, req *replica.Request, st *reques
 		o.PushKind, o.TS = kv.PushTimestamp, st.pushTS
 		p.r.Clock().Update(st.pushTS.Next()) // see "Pushing" in the package comment
 	}
-	batch := kv.Batch{Header: kv.Header{Txn: pusher(req)}, Ops: []kv.Op{o}}
+	batch := kv.Batch{Txn: pusher(req), Ops: []kv.Op{o}}
 	if err := p.cfg.Sender.Send(ctx, &batch); err != nil {
 		return false, ignorable(ctx, err)
 	}

@@ -62,7 +62,7 @@ func TestSplit(t *testing.T) {
 	require.EqualValues(t, 1, right.Stats().Versions)
 
 	// The left range answers only for its own keys.
-	b := kv.Batch{Header: kv.Header{Txn: c.begin(kv.Serializable)}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key("z")}}}
+	b := kv.Batch{Txn: c.begin(kv.Serializable), Ops: []kv.Op{{Kind: kv.OpGet, Key: key("z")}}}
 	require.ErrorAs(t, left.Send(bg, &b), &mismatch)
 	require.Equal(t, "2", c.mustGet("z"))
 	// I8 also applies after a split: the right range does not accept writes below reads of the left one.
@@ -149,7 +149,7 @@ func TestSnapshot(t *testing.T) {
 	c.put("z", "other range")
 	tx := c.begin(kv.Serializable)
 	require.NoError(t, c.write(tx, "c", "intent"))
-	require.NoError(t, c.Send(bg, &kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: tx.Anchor}}}))
+	require.NoError(t, c.Send(bg, &kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: tx.Anchor}}}))
 	require.NoError(t, c.Send(bg, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: key("b"), EndKey: key("b1")}}}))
 	from := c.ranges[0]
 	src, err := from.CreateSnapshot()
@@ -205,7 +205,7 @@ func TestSnapshot(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, again.Close())
 	require.NotEqual(t, read(c.engine), read(engine), "it is behind by one command")
-	get := kv.Batch{Header: kv.Header{Inconsistent: true, ReadTS: c.clock.Now()}, Ops: []kv.Op{
+	get := kv.Batch{Inconsistent: true, ReadTS: c.clock.Now(), Ops: []kv.Op{
 		{Kind: kv.OpGet, Key: key("a")}, {Kind: kv.OpGet, Key: key("b")}, {Kind: kv.OpGet, Key: key("a7")}}}
 	require.NoError(t, to.Send(bg, &get))
 	require.Equal(t, "1", string(get.Ops[0].Value))
@@ -286,7 +286,7 @@ func transfer(c *cluster, iso kv.Isolation, from, to string) error {
 	defer cancel()
 	tx := c.begin(iso)
 	finish := func(err error) error {
-		_ = c.Send(bg, &kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("a"), EndKey: key("b")}}})
+		_ = c.Send(bg, &kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("a"), EndKey: key("b")}}})
 		return err
 	}
 	a, la, err := c.lock(ctx, tx, from, kv.LockNoKeyUpdate)
@@ -300,7 +300,7 @@ func transfer(c *cluster, iso kv.Isolation, from, to string) error {
 	}
 	if iso == kv.Serializable && tx.ReadTS > snapshot {
 		tx.WriteTS = max(tx.WriteTS, tx.ReadTS)
-		r := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpRefresh, Key: key(from), RefreshFrom: snapshot}}}
+		r := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpRefresh, Key: key(from), RefreshFrom: snapshot}}}
 		if err := c.Send(ctx, &r); err != nil {
 			return finish(err)
 		}
@@ -323,7 +323,7 @@ func TestCollectedSpanIsReused(t *testing.T) {
 		"intent": func(ctx context.Context, c *cluster) error {
 			w := c.begin(kv.ReadCommitted)
 			w.Anchor = key("b")
-			b := kv.Batch{Header: kv.Header{Txn: w}, Ops: []kv.Op{{Kind: kv.OpPut, Key: key("b"), Value: []byte("new")}}}
+			b := kv.Batch{Txn: w, Ops: []kv.Op{{Kind: kv.OpPut, Key: key("b"), Value: []byte("new")}}}
 			if err := c.Send(ctx, &b); err != nil {
 				return err
 			}
@@ -372,7 +372,7 @@ func TestUncertainAfterVisit(t *testing.T) {
 	r.UncertaintyLimit = r.ReadTS.Add(time.Second)
 	var visit hlc.Timestamp
 	read := func(k string) (found bool, err error) {
-		b := kv.Batch{Header: kv.Header{Txn: r, Observed: visit}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k)}}}
+		b := kv.Batch{Txn: r, Observed: visit, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k)}}}
 		err = c.Send(bg, &b)
 		visit = b.Observed
 		return b.Ops[0].Found, err
@@ -450,7 +450,7 @@ func TestPushedOnce(t *testing.T) {
 	require.NoError(t, c.write(w, "k", "1"))
 	reader := c.begin(kv.RepeatableRead)
 	reader.UncertaintyLimit = reader.ReadTS.Add(time.Hour)
-	b := kv.Batch{Header: kv.Header{Txn: reader}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key("k")}}}
+	b := kv.Batch{Txn: reader, Ops: []kv.Op{{Kind: kv.OpGet, Key: key("k")}}}
 	require.NoError(t, c.Send(bg, &b))
 	before, _ := c.ranges[0].AppliedIndex()
 	require.NoError(t, c.Send(bg, &b))
@@ -519,7 +519,7 @@ func TestLockAmongIntentsIsRemembered(t *testing.T) {
 	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpResolveIntent, Key: key("x"), EndKey: key("y"), PushTxn: other, TxnStatus: kv.TxnCommitted}}}
 	require.NoError(t, c.Send(bg, &b))
 
-	b = kv.Batch{Header: kv.Header{Txn: first}, Ops: []kv.Op{
+	b = kv.Batch{Txn: first, Ops: []kv.Op{
 		{Kind: kv.OpVerifyLock, Key: lost.Key, Lock: lost.Strength, Seq: lost.Seq, RefreshFrom: lost.ReadTS, Until: lost.Until}}}
 	var retry *kv.RetryError
 	require.ErrorAs(t, c.Send(bg, &b), &retry)
@@ -530,7 +530,7 @@ func TestLockAmongIntentsIsRemembered(t *testing.T) {
 func TestManyInconsistentReads(t *testing.T) {
 	c := newCluster(t)
 	c.put("a0099", "v")
-	b := kv.Batch{Header: kv.Header{Inconsistent: true}}
+	b := kv.Batch{Inconsistent: true}
 	for i := range 2 * mvcc.SurveyMin {
 		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpGet, Key: key(fmt.Sprintf("a%04d", i))})
 	}
@@ -551,8 +551,8 @@ func TestLargeBatchStaysAboveReads(t *testing.T) {
 			writer.Anchor = key("a0000")
 			c.advance(time.Millisecond)
 			reader := c.begin(kv.ReadCommitted)
-			require.NoError(t, c.Send(bg, &kv.Batch{Header: kv.Header{Txn: reader}, Ops: []kv.Op{read}}))
-			b := kv.Batch{Header: kv.Header{Txn: writer}}
+			require.NoError(t, c.Send(bg, &kv.Batch{Txn: reader, Ops: []kv.Op{read}}))
+			b := kv.Batch{Txn: writer}
 			for i := range spanCheckMin {
 				b.Ops = append(b.Ops, kv.Op{Kind: kv.OpPut, Key: key(fmt.Sprintf("a%04d", i)), Value: []byte("v"), Seq: 1})
 			}

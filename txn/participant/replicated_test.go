@@ -79,7 +79,7 @@ func (c *replicated) open(id keys.StoreID, d *kv.RangeDescriptor) *node {
 	b.Close()
 	cfg := raftgroup.Config{
 		Store: id, Clock: n.clock, FS: fs, Dir: "log", SegmentSize: 1 << 20,
-		Timing: raftgroup.Timing{TickInterval: 5 * time.Millisecond, SupportDuration: 300 * time.Millisecond},
+		TickInterval: 5 * time.Millisecond, SupportDuration: 300 * time.Millisecond,
 		DurableApplied: func(ids []keys.RangeID, applied []raftgroup.Index) error {
 			return replica.DurableApplied(n.engine, ids, applied)
 		},
@@ -160,7 +160,7 @@ func (c *replicated) begin(iso kv.Isolation) *kv.TxnMeta {
 
 func (c *replicated) put(t testing.TB, k, v string) {
 	tx := c.begin(kv.ReadCommitted)
-	b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpPut, Key: key(k), Value: []byte(v)},
+	b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpPut, Key: key(k), Value: []byte(v)},
 		{Kind: kv.OpEndTxn, Key: key(k), End: &kv.EndTxn{Commit: true, OnePhase: true, SentAt: tx.StartTS}}}}
 	require.NoError(t, c.Send(bg, &b))
 }
@@ -171,12 +171,12 @@ func (c *replicated) transfer(ctx context.Context, iso kv.Isolation, from, to st
 	var locks []kv.LockedKey
 	values := map[string]int{}
 	finish := func(err error) error {
-		_ = c.Send(ctx, &kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("a"), EndKey: key("b")}}})
+		_ = c.Send(ctx, &kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("a"), EndKey: key("b")}}})
 		return err
 	}
 	for _, k := range []string{from, to} {
 		tx.Seq++
-		b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k), Lock: kv.LockNoKeyUpdate, Seq: tx.Seq}}}
+		b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(k), Lock: kv.LockNoKeyUpdate, Seq: tx.Seq}}}
 		if err := c.Send(ctx, &b); err != nil {
 			return finish(err)
 		}
@@ -185,7 +185,7 @@ func (c *replicated) transfer(ctx context.Context, iso kv.Isolation, from, to st
 			if iso == kv.Serializable && len(locks) > 0 {
 				meta := *tx
 				meta.WriteTS = o.TS
-				r := kv.Batch{Header: kv.Header{Txn: &meta}, Ops: []kv.Op{{Kind: kv.OpRefresh, Key: locks[0].Key, RefreshFrom: tx.ReadTS}}}
+				r := kv.Batch{Txn: &meta, Ops: []kv.Op{{Kind: kv.OpRefresh, Key: locks[0].Key, RefreshFrom: tx.ReadTS}}}
 				if err := c.Send(ctx, &r); err != nil {
 					return finish(err)
 				}
@@ -197,7 +197,7 @@ func (c *replicated) transfer(ctx context.Context, iso kv.Isolation, from, to st
 	}
 	end := kv.EndTxn{Commit: true, OnePhase: true, ReadsComplete: true, Locks: locks, Reads: []keys.Span{{Start: key(from)}, {Start: key(to)}},
 		SentAt: c.nodes[c.at.Load()].clock.Now()}
-	b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{
+	b := kv.Batch{Txn: tx, Ops: []kv.Op{
 		{Kind: kv.OpPut, Key: key(from), Value: strconv.AppendInt(nil, int64(values[from]-1), 10)},
 		{Kind: kv.OpPut, Key: key(to), Value: strconv.AppendInt(nil, int64(values[to]+1), 10)},
 		{Kind: kv.OpEndTxn, Key: key(from), End: &end}}}
@@ -257,7 +257,7 @@ func TestReplicatedBank(t *testing.T) {
 
 	total := 0
 	for i := range accounts {
-		b := kv.Batch{Header: kv.Header{Txn: c.begin(kv.ReadCommitted)}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key(fmt.Sprintf("acc%d", i))}}}
+		b := kv.Batch{Txn: c.begin(kv.ReadCommitted), Ops: []kv.Op{{Kind: kv.OpGet, Key: key(fmt.Sprintf("acc%d", i))}}}
 		require.NoError(t, c.Send(bg, &b))
 		n, err := strconv.Atoi(string(b.Ops[0].Value))
 		require.NoError(t, err)
@@ -285,12 +285,12 @@ func TestRefusedTransferKeepsLocks(t *testing.T) {
 	c.put(t, "a", "1")
 	tx := c.begin(kv.ReadCommitted)
 	tx.Seq = 1
-	b := kv.Batch{Header: kv.Header{Txn: tx}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key("a"), Lock: kv.LockUpdate, Seq: 1}}}
+	b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpGet, Key: key("a"), Lock: kv.LockUpdate, Seq: 1}}}
 	require.NoError(t, c.Send(bg, &b))
 	to := keys.StoreID(int(n.id)%3 + 1)
 	c.net.Isolate(to)
 	require.Error(t, n.r.TransferLease(bg, to))
-	other := kv.Batch{Header: kv.Header{Txn: c.begin(kv.ReadCommitted), Wait: kv.WaitError},
+	other := kv.Batch{Txn: c.begin(kv.ReadCommitted), Wait: kv.WaitError,
 		Ops: []kv.Op{{Kind: kv.OpGet, Key: key("a"), Lock: kv.LockUpdate, Seq: 1}}}
 	var taken *kv.LockNotAvailableError
 	require.ErrorAs(t, c.Send(bg, &other), &taken)
@@ -300,7 +300,7 @@ func TestReplicatedSolo(t *testing.T) {
 	c := newReplicated(t, 1)
 	c.leaseholder()
 	c.put(t, "a", "1")
-	b := kv.Batch{Header: kv.Header{Txn: c.begin(kv.Serializable)}, Ops: []kv.Op{{Kind: kv.OpGet, Key: key("a")}}}
+	b := kv.Batch{Txn: c.begin(kv.Serializable), Ops: []kv.Op{{Kind: kv.OpGet, Key: key("a")}}}
 	require.NoError(t, c.Send(bg, &b))
 	require.Equal(t, "1", string(b.Ops[0].Value))
 }

@@ -46,7 +46,7 @@ func TestSuspects(t *testing.T) {
 			gets := func() bool {
 				op, worker := test.op, c.begin(kv.ReadCommitted)
 				op.Lock, op.Seq, op.Rows = kv.LockUpdate, 1, new(kv.Rows)
-				b := kv.Batch{Header: kv.Header{Txn: worker, Wait: test.wait}, Ops: []kv.Op{op}}
+				b := kv.Batch{Txn: worker, Wait: test.wait, Ops: []kv.Op{op}}
 				err := c.Send(bg, &b)
 				c.ranges[0].p.locks.ReleaseTxn(worker.ID)
 				return err == nil && (b.Ops[0].Found || op.Rows.Count > 0)

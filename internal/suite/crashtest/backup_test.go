@@ -118,7 +118,7 @@ const tpcbBranches, tpcbTellers, tpcbClients = 4, 40, 6
 
 // startLoggedBank creates the tables, gives each node the lease of one of them, and starts the clients.
 func startLoggedBank(c *cluster, accounts int) *loggedBank {
-	t, b := c.t, &loggedBank{load: load{c: c}, accounts: accounts}
+	t, b := c.t, &loggedBank{c: c, accounts: accounts}
 	conn, err := b.connect(t.Context(), 0)
 	require.NoError(t, err)
 	defer closeConn(conn)

@@ -59,7 +59,7 @@ func TestEndurance(t *testing.T) {
 	awaitRestorable(a, time.Time{})
 
 	both := &cluster{t: t, nodes: slices.Concat(a.nodes, b.nodes)}
-	e := &endurance{load: load{c: both, options: "&target_session_attrs=read-write", every: 200 * time.Millisecond, workers: []*worker{{id: 0}, {id: 1}, {id: 2}}}}
+	e := &endurance{c: both, options: "&target_session_attrs=read-write", every: 200 * time.Millisecond, workers: []*worker{{id: 0}, {id: 1}, {id: 2}}}
 	e.start()
 	defer e.stop()
 	e.endure(a, b, length)

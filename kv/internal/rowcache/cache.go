@@ -151,7 +151,7 @@ func (c *Cache) put(w *write) {
 // Remove tells the cache that the version of key at ts was removed. If ts is zero, the key is unversioned. The engine must remove all older
 // versions of the key too, because the cache then treats the key as absent.
 func (c *Cache) Remove(key keys.Key, ts hlc.Timestamp) {
-	c.apply(&write{Entry: Entry{Key: key, TS: ts}, removes: true})
+	c.apply(&write{Key: key, TS: ts, removes: true})
 }
 
 // apply updates the cache for a write. The key may be cached already, or a concurrent reader may be loading it from the engine. apply first

@@ -59,8 +59,8 @@ func (s series[S]) stored(ctx context.Context, db DB, level int, after, upTo tim
 	for span := s.tiers[level].span(after, upTo); span.Start != nil; {
 		page := new(kv.Rows)
 		b := kv.Batch{
-			Header: kv.Header{ReadTS: db.Now(), MaxBytes: batchBytes},
-			Ops:    []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: page}},
+			ReadTS: db.Now(), MaxBytes: batchBytes,
+			Ops: []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, Rows: page}},
 		}
 		if err := db.Send(ctx, &b); err != nil {
 			return nil, err

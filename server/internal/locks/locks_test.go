@@ -21,7 +21,7 @@ func TestFinder(t *testing.T) {
 	require.NoError(t, err)
 	registry.Observe(&liveness.Gossip{Record: liveness.Record{Node: 2, Store: 2}})
 	held := func(key string, gateway keys.NodeID) []txn.HeldLock {
-		return []txn.HeldLock{{Info: txn.Info{Gateway: gateway}, LockedKey: kv.LockedKey{Key: keys.Key(key), Strength: kv.LockUpdate}}}
+		return []txn.HeldLock{{Gateway: gateway, Key: keys.Key(key), Strength: kv.LockUpdate}}
 	}
 	calls := 0
 	send := func(ctx context.Context, _ keys.NodeID, _ string, payload []byte) ([]byte, error) {

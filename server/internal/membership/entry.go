@@ -173,7 +173,7 @@ func (e *Entry) bootstrap() (*admission, error) {
 	if err != nil {
 		return nil, fmt.Errorf("initialise the cluster: %w", err)
 	}
-	return &admission{JoinReply: store.JoinReply{Identity: id}}, nil
+	return &admission{Identity: id}, nil
 }
 
 // run tries the join addresses until this node has joined a cluster, or until 'spanlite init' makes it create one. After 'spanlite init',

@@ -101,7 +101,7 @@ func (n *node) addSchema(t *testing.T, name string) catalog.ID {
 		if id, err = coll.AllocateIDs(ctx, 1); err != nil {
 			return err
 		}
-		return coll.Put(ctx, &catalog.Schema{Header: catalog.Header{ID: id, Name: name, Database: catalog.DatabaseDefault}})
+		return coll.Put(ctx, &catalog.Schema{ID: id, Name: name, Database: catalog.DatabaseDefault})
 	}))
 	require.NoError(t, n.Publish(t.Context(), coll.Changes()))
 	require.NoError(t, n.Announce(t.Context()))

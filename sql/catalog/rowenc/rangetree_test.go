@@ -32,7 +32,7 @@ type modelEntry struct {
 
 func newModelIndex(t *testing.T, typ *types.T, exclude string, values []types.Datum) *modelIndex {
 	table := &catalog.Table{
-		Header:  catalog.Header{ID: 100},
+		ID:      100,
 		Columns: []catalog.Column{{Num: 1, Type: types.Int4}, {Num: 2, Type: typ}},
 		Primary: catalog.Index{ID: 1, Unique: true, Columns: []catalog.IndexColumn{{Num: 1, Type: types.Int4}}},
 		Indexes: []catalog.Index{{ID: 2, Method: catalog.MethodGiST, Columns: []catalog.IndexColumn{{Num: 2, Type: typ, Exclude: exclude}}}},

@@ -21,7 +21,7 @@ func compositeTypes(r *reader, f func(*catalog.Type)) {
 // extensionComposite returns a descriptor for a composite type of an extension (types.DefineRow).
 func extensionComposite(e *catalog.Extension, t *types.T) *catalog.Type {
 	d := &catalog.Type{
-		Header:   catalog.Header{ID: catalog.ID(t.OID), Name: t.Name, Database: e.Database, Schema: e.Schema, Owner: e.Owner},
+		ID: catalog.ID(t.OID), Name: t.Name, Database: e.Database, Schema: e.Schema, Owner: e.Owner,
 		ArrayOID: catalog.ID(t.ArrayOID), Composite: &catalog.Composite{RelOID: catalog.ID(t.OID + 2)},
 	}
 	for _, f := range t.Fields {

@@ -31,7 +31,7 @@ func (s fixedSource) Virtual() catalog.VirtualSchemas                { return s.
 
 func testCatalog(t testing.TB) *catalog.Collection {
 	table := &catalog.Table{
-		Header: catalog.Header{ID: 20000, Name: "accounts", Database: catalog.DatabaseDefault, Schema: catalog.SchemaPublic, Owner: catalog.RoleRoot, Comment: "money"},
+		ID: 20000, Name: "accounts", Database: catalog.DatabaseDefault, Schema: catalog.SchemaPublic, Owner: catalog.RoleRoot, Comment: "money",
 		Columns: []catalog.Column{
 			{Num: 1, Name: "id", Type: types.Int4, NotNull: true},
 			{Num: 2, Name: "owner", Type: types.Text, Default: &catalog.Expr{SQL: "'nobody'::text"}, DefaultOID: 20010, Comment: "who"},
@@ -46,9 +46,9 @@ func testCatalog(t testing.TB) *catalog.Collection {
 		TypeArray: 20006,
 	}
 	edit := catalog.NewSnapshot().Edit()
-	edit.Put(&catalog.Database{Header: catalog.Header{ID: catalog.DatabaseDefault, Name: "defaultdb"}})
-	edit.Put(&catalog.Schema{Header: catalog.Header{ID: catalog.SchemaPublic, Name: "public", Database: catalog.DatabaseDefault}})
-	edit.Put(&catalog.Role{Header: catalog.Header{ID: catalog.RoleRoot, Name: "root"}, Superuser: true, Login: true})
+	edit.Put(&catalog.Database{ID: catalog.DatabaseDefault, Name: "defaultdb"})
+	edit.Put(&catalog.Schema{ID: catalog.SchemaPublic, Name: "public", Database: catalog.DatabaseDefault})
+	edit.Put(&catalog.Role{ID: catalog.RoleRoot, Name: "root", Superuser: true, Login: true})
 	edit.Put(table)
 	snapshot := edit.Finish(hlc.Timestamp(1))
 	c := catalog.NewCollection(fixedSource{snapshot, NewSchemas()}, nil, nil)

@@ -13,7 +13,7 @@ import (
 // memory stays low, but the released chunks must not add up.
 func TestChunkCacheIsBounded(t *testing.T) {
 	const valueBytes = reuseBytesMax / 4
-	r := &State{Context: &Context{Statement: Statement{Mem: memory.NewPool(1 << 32).NewAccount()}}}
+	r := &State{Context: &Context{Mem: memory.NewPool(1 << 32).NewAccount()}}
 	ts := []*types.T{types.Bytea}
 	row := NewBatch(ts)
 	row.Cols[0].AppendCopy(types.NewBytes(make([]byte, valueBytes)))

@@ -176,7 +176,7 @@ func scannedTable(t *catalog.Table, x *catalog.Index) []byte {
 		ok = ok && t.Family == types.FamInt
 		return rowenc.LikeStored(t)
 	}
-	c := catalog.Table{Header: catalog.Header{ID: t.ID, Name: t.Name}, Columns: make([]catalog.Column, len(t.Columns))}
+	c := catalog.Table{ID: t.ID, Name: t.Name, Columns: make([]catalog.Column, len(t.Columns))}
 	for i := range t.Columns {
 		col := &t.Columns[i]
 		c.Columns[i] = catalog.Column{Num: col.Num, Type: builtIn(col.Type), Dropped: col.Dropped, Missing: col.Missing}

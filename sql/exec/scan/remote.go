@@ -251,7 +251,7 @@ func (s *RemoteScans) load(program []byte) (*remoteScan, error) {
 	r.share = s.memory.SessionShare()
 	ec.Settings.Meter = &types.Meter{Interrupted: ec.Canceled, Memory: r.share}
 	// A program only decodes and aggregates rows. It has no transaction and no session, so any use of them would panic.
-	r.run = run.State{Ctx: ec.Ctx, Context: &run.Context{Statement: run.Statement{Eval: ec, Mem: s.memory.NewAccount()}}, Eval: ec}
+	r.run = run.State{Ctx: ec.Ctx, Context: &run.Context{Eval: ec, Mem: s.memory.NewAccount()}, Eval: ec}
 	r.dec = run.NewDecoder(t, x, ords, ts, filter)
 	if agg != nil {
 		r.agg = s.newGrouper(&r.run, agg)

@@ -79,7 +79,7 @@ func (l *entryList) findCached() {
 
 // firstPage describes the first read of the list. For a cached list, this is a read of its changes.
 func (l *entryList) firstPage() txn.Page {
-	p := txn.Page{Span: l.Span, ScanOptions: txn.ScanOptions{MaxBytes: l.bytes}, Rows: l.firstBuffer()}
+	p := txn.Page{Span: l.Span, MaxBytes: l.bytes, Rows: l.firstBuffer()}
 	if c := l.copy; c != nil {
 		p.Changes, p.Since = true, c.At.Prev() // see postings.List.At
 		if !c.Complete {
@@ -98,7 +98,7 @@ func (l *entryList) begin(first *txn.Page, ts hlc.Timestamp) error {
 	} else {
 		l.setPage(*first.Rows, first.Resume)
 		if first.Resume != nil && ts != 0 {
-			l.copy = &listCopy{List: postings.List{At: ts}}
+			l.copy = &listCopy{At: ts}
 			l.extendCopy()
 		}
 	}

@@ -28,7 +28,7 @@ func FuzzEntryPacker(f *testing.F) {
 		if _, err := packer.Next(append([]byte(prefix), row...), value, &page); err != nil || packer.Finish(&page) != nil {
 			return
 		}
-		l := entryList{entryPages: entryPages{page: page}}
+		l := entryList{page: page}
 		if l.step(); !bytes.Equal(l.row, row) || !bytes.Equal(l.value, value) {
 			t.Errorf("%q and %q have become %q and %q", row, value, l.row, l.value)
 		}

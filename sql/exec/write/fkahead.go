@@ -125,7 +125,7 @@ func (q *constraintQueue) searchAhead(child *catalog.Table, fk *catalog.ForeignK
 	slices.SortFunc(pages, func(a, b *referencePage) int { return bytes.Compare(a.span.Start, b.span.Start) })
 	scans, rows := make([]txn.Page, len(pages)), make([]kv.Rows, len(pages))
 	for i, p := range pages {
-		scans[i] = txn.Page{Span: p.span, ScanOptions: txn.ScanOptions{MaxBytes: size}, Rows: &rows[i]}
+		scans[i] = txn.Page{Span: p.span, MaxBytes: size, Rows: &rows[i]}
 	}
 	t := q.r.WithWrites().AtNewest()
 	err := run.ReadFirstPages(q.r.Ctx, t.View, scans, x == &child.Primary)

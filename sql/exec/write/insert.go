@@ -60,7 +60,7 @@ func (o *insertOp) Execute() error {
 		return o.finishKeys(o.end(o.insertAll(o.in)))
 	}
 	defer o.input.Reset()
-	return o.finishKeys(o.end(o.eachPortion(func() error { return o.insertAll(&run.StoredRows{StoreReader: run.StoreReader{Store: o.input}}) })))
+	return o.finishKeys(o.end(o.eachPortion(func() error { return o.insertAll(&run.StoredRows{Store: o.input}) })))
 }
 
 // insertAll inserts the rows of an operator.

@@ -14,7 +14,7 @@ import (
 
 // TestWriterRefusesOtherTables gives a writer the key of a row in another table, such as the template of a branch.
 func TestWriterRefusesOtherTables(t *testing.T) {
-	w := &writer{plan: &plan.TableWrite{}, t: &catalog.Table{Header: catalog.Header{ID: 20_000}}}
+	w := &writer{plan: &plan.TableWrite{}, t: &catalog.Table{ID: 20_000}}
 	key := append(keys.IndexPrefix(nil, 19_000, 1), 7)
 	require.Equal(t, sqlstate.InternalError, sqlstate.CodeOf(w.replace(types.Row{}, nil, key, nil)))
 	require.Equal(t, sqlstate.InternalError, sqlstate.CodeOf(w.replace(types.Row{}, nil, key, types.Row{})))

@@ -11,7 +11,7 @@ import (
 // agg defines an aggregate that returns NULL for no rows.
 func agg(name string, ret *types.T, as []*types.T, f func(*expr.Call) expr.AggState) *expr.Function {
 	return &expr.Function{Name: name, Kind: expr.AggregateFunction, Ret: ret, Args: as, Agg: f, NotStrict: true,
-		Properties: expr.Properties{NoRows: expr.NullForNoRows}}
+		NoRows: expr.NullForNoRows}
 }
 
 // counting marks an aggregate that counts rows.

@@ -101,7 +101,7 @@ func parseByTemplate(settings *types.Settings, text, f string, strict bool) (*dt
 	if err != nil {
 		return nil, err
 	}
-	r := &dtReader{dtParsed: dtParsed{text: text}, rest: text, strict: strict}
+	r := &dtReader{text: text, rest: text, strict: strict}
 	fixed := strict // FX: the template determines the position of each field
 	extra := 0      // number of characters that were skipped beyond those in the template
 	i := 0

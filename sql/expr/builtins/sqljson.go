@@ -37,7 +37,7 @@ func jsonAggregates() (out []*expr.Function) {
 		for _, suffix := range []string{"", "_strict", "_unique", "_unique_strict"} {
 			style := jsonStyle{binary: t == jsonb, absent: suffix == "_strict" || suffix == "_unique_strict", unique: suffix == "_unique" || suffix == "_unique_strict"}
 			out = append(out, agg(t.Name+"_object_agg"+suffix, t, args(any_, any_), func(c *expr.Call) expr.AggState {
-				return newStatesOf(jsonObjectAgg{kt: c.Args[0].Type(), vt: c.Args[1].Type(), objectBuilder: objectBuilder{jsonStyle: style}})
+				return newStatesOf(jsonObjectAgg{kt: c.Args[0].Type(), vt: c.Args[1].Type(), jsonStyle: style})
 			}))
 			if !style.unique {
 				out = append(out, agg(t.Name+"_agg"+suffix, t, args(anyelement), func(c *expr.Call) expr.AggState {

@@ -196,7 +196,7 @@ func (c *call) privilegeObject(coll *catalog.Collection, kind string, arg types.
 		if id < types.OID(catalog.FirstUserID) {
 			if callers := system.BuiltinCallers(id); callers != 0 {
 				grants := builtinGrants(catalog.PrivExecute, callers, catalog.PrivExecute)
-				return &catalog.Function{Header: catalog.Header{ID: catalog.ID(id), Owner: catalog.RoleRoot, Grants: grants}}, false, err
+				return &catalog.Function{ID: catalog.ID(id), Owner: catalog.RoleRoot, Grants: grants}, false, err
 			}
 			return nil, true, err
 		}

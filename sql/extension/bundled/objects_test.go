@@ -13,7 +13,7 @@ import (
 func TestObjectsHaveDistinctIDs(t *testing.T) {
 	names := map[catalog.ID]string{}
 	for _, e := range all {
-		for _, d := range catalog.ObjectsOf[catalog.Descriptor](&catalog.Extension{Header: catalog.Header{Name: e.Name}}, "") {
+		for _, d := range catalog.ObjectsOf[catalog.Descriptor](&catalog.Extension{Name: e.Name}, "") {
 			id, name := d.Head().ID, e.Name+": "+d.DescKind().String()+" "+d.Head().Name
 			require.True(t, catalog.IsExtensionObject(id), name)
 			require.Empty(t, names[id], name)

@@ -98,7 +98,7 @@ func (f Folder) Read(name string) (*Extension, error) {
 	if err := CheckName("extension", name); err != nil || f == "" {
 		return nil, err
 	}
-	e := &Extension{Name: name, Properties: Properties{Superuser: true}, next: map[string][]string{}}
+	e := &Extension{Name: name, Superuser: true, next: map[string][]string{}}
 	directory := ""
 	main := map[string]*string{"directory": &directory, "default_version": &e.DefaultVersion}
 	if found, err := e.Properties.read(filepath.Join(string(f), name+".control"), main); !found || err != nil {

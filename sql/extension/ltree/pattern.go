@@ -35,7 +35,7 @@ func parsePattern(text string, m *types.Meter) ([]byte, error) {
 	if n := strings.Count(text, ".") + 1; n > levelsMax {
 		return nil, errTooMany("lquery items", n)
 	}
-	p := patternParser{scanner: scanner{typeName: "lquery", rest: text, meter: m}, out: make([]byte, 0, len(text))}
+	p := patternParser{typeName: "lquery", rest: text, meter: m, out: make([]byte, 0, len(text))}
 	for {
 		if err := p.item(); err != nil {
 			return nil, err

@@ -563,7 +563,7 @@ func (b *binder) update(s *ast.Update) (*boundQuery, error) {
 	if err != nil {
 		return nil, err
 	}
-	up := &plan.Update{TargetWrite: plan.TargetWrite{Rel: r}}
+	up := &plan.Update{Rel: r}
 	node, err := b.dmlSource(scan, it, s.From)
 	if err != nil {
 		return nil, err
@@ -638,7 +638,7 @@ func (b *binder) delete(s *ast.Delete) (*boundQuery, error) {
 	if err != nil {
 		return nil, err
 	}
-	del := &plan.Delete{TargetWrite: plan.TargetWrite{Rel: r, New: r.Cols}}
+	del := &plan.Delete{Rel: r, New: r.Cols}
 	node, err := b.dmlSource(scan, it, s.Using)
 	if err != nil {
 		return nil, err

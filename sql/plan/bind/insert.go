@@ -22,7 +22,7 @@ func (b *binder) insert(s *ast.Insert) (*boundQuery, error) {
 	t, access := w.table, w.access
 	r := &plan.Relation{ID: len(b.md.Relations), Source: t, Table: t, Alias: cmp.Or(s.Table.Alias.Name, t.Name), Access: access}
 	b.md.Relations = append(b.md.Relations, r)
-	ins := &plan.Insert{TargetWrite: plan.TargetWrite{Rel: r}}
+	ins := &plan.Insert{Rel: r}
 	ins.New = b.newRow(r)
 	r.Cols = ins.New
 	role := b.role

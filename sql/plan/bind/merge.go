@@ -303,7 +303,7 @@ func (b *binder) mergeCondition(e ast.Expr) (x expr.Expr, err error) {
 
 // mergeInsert returns the column values of a row that MERGE inserts.
 func (b *binder) mergeInsert(w *writeTarget, r *plan.Relation, s *ast.Insert) ([]plan.Computed, error) {
-	ins := &plan.Insert{TargetWrite: plan.TargetWrite{Rel: r}}
+	ins := &plan.Insert{Rel: r}
 	targets, err := insertColumns(w, s)
 	if err != nil {
 		return nil, err

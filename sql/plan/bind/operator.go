@@ -287,7 +287,7 @@ func (b *binder) visibleOperators(op *ast.Operator, left, right *types.T) (found
 	schemas, err := b.cat.OverloadSchemas(b.ctx, op.Schema)
 	if op.Schema == "" && !slices.ContainsFunc(schemas, func(s *catalog.Schema) bool { return s.ID == catalog.SchemaPgCatalog }) {
 		// An extension can be in pg_catalog, which the search path includes implicitly.
-		schemas = slices.Insert(schemas, 0, &catalog.Schema{Header: catalog.Header{ID: catalog.SchemaPgCatalog}})
+		schemas = slices.Insert(schemas, 0, &catalog.Schema{ID: catalog.SchemaPgCatalog})
 	}
 	found.keepVisible(schemas)
 	return found, err

@@ -93,7 +93,7 @@ func (b *binder) insertedRows(s *ast.Insert, w *writeTarget) (*rowChange, error)
 	}
 	r := &plan.Relation{ID: len(b.md.Relations), Source: w.table, Table: w.table, Alias: s.Table.ItemName(), Access: w.access}
 	b.md.Relations = append(b.md.Relations, r)
-	ins := &plan.Insert{TargetWrite: plan.TargetWrite{Rel: r}}
+	ins := &plan.Insert{Rel: r}
 	if _, err := b.insertRows(ins, w, s); err != nil {
 		return nil, err
 	}
@@ -144,7 +144,7 @@ func (b *binder) insteadOf(stmt ast.Statement, v *catalog.View) (*boundQuery, er
 			return nil, err
 		}
 	}
-	n := &plan.InsteadOf{TargetWrite: plan.TargetWrite{Rel: rc.rel}, Event: c.event, Source: rc.node, Old: rc.old, Set: rc.set}
+	n := &plan.InsteadOf{Rel: rc.rel, Event: c.event, Source: rc.node, Old: rc.old, Set: rc.set}
 	n.New = b.newRow(rc.rel)
 	if err := b.checkOption(w, &n.TargetWrite); err != nil {
 		return nil, err

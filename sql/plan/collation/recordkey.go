@@ -30,7 +30,7 @@ type rules struct {
 // IndexKey returns the key by which a unique index compares the records of a column. It is also the key of a test for equality, so
 // such a test can use the index.
 func IndexKey(cat Catalog, column expr.Expr) expr.Expr {
-	c := collations{Config: Config{Catalog: cat}}
+	c := collations{Catalog: cat}
 	return c.key(column, implicitOf(column.Type()), equality)
 }
 

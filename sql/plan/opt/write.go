@@ -314,7 +314,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 // statement sets such a key and has BEFORE triggers. The executor strengthens the lock later where this cannot be predicted.
 func lockForUpdate(n *plan.Update) plan.LockTarget {
 	const unpredictable = expr.Immovable | expr.HasEffects | expr.CallsUserCode | expr.ChecksDomain
-	t, target := n.Rel.Table, plan.LockTarget{Rel: n.Rel, RowLock: plan.RowLock{Strength: kv.LockNoKeyUpdate}}
+	t, target := n.Rel.Table, plan.LockTarget{Rel: n.Rel, Strength: kv.LockNoKeyUpdate}
 	for _, s := range n.Set {
 		old := n.Rel.Cols[s.Ord]
 		switch {
@@ -362,7 +362,7 @@ func (o *optimizer) planDelete(n *plan.Delete) *phys {
 	needOldXmin(&n.TargetWrite, need)
 	node := &plan.PDelete{}
 	var in *phys
-	in, node.Row, node.Joined = o.writeSource(plan.LockTarget{Rel: n.Rel, RowLock: plan.RowLock{Strength: kv.LockUpdate}}, n.Source, need)
+	in, node.Row, node.Joined = o.writeSource(plan.LockTarget{Rel: n.Rel, Strength: kv.LockUpdate}, n.Source, need)
 	var cols []plan.PhysCol
 	node.TableWrite, cols = o.tableWrite(&n.TargetWrite, in.cols(), false)
 	for _, part := range n.Parts {

@@ -31,7 +31,7 @@ func Trim(ctx context.Context, db catalog.DB) (empty bool, err error) {
 		database := catalog.ID(binary.BigEndian.Uint64(first[len(everything.Start):]))
 		if end := KeyAt(database, db.Now().Add(-trimAge)); bytes.Compare(first, end) < 0 {
 			// The tombstone begins at the first record, so it rarely overlaps earlier ones.
-			err := db.Send(ctx, &kv.Batch{Header: kv.Header{Wait: kv.WaitError}, Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: first, EndKey: end}}})
+			err := db.Send(ctx, &kv.Batch{Wait: kv.WaitError, Ops: []kv.Op{{Kind: kv.OpDeleteRange, Key: first, EndKey: end}}})
 			if _, busy := errors.AsType[*kv.LockNotAvailableError](err); err != nil && !busy {
 				return false, err
 			}
@@ -45,8 +45,8 @@ func firstKey(ctx context.Context, db catalog.DB, start keys.Key) (keys.Key, err
 	for start != nil {
 		var rows kv.Rows
 		b := kv.Batch{
-			Header: kv.Header{ReadTS: db.Now(), Inconsistent: true},
-			Ops:    []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: everything.End, MaxRows: 1, Rows: &rows}},
+			ReadTS: db.Now(), Inconsistent: true,
+			Ops: []kv.Op{{Kind: kv.OpScan, Key: start, EndKey: everything.End, MaxRows: 1, Rows: &rows}},
 		}
 		if err := db.Send(ctx, &b); err != nil {
 			return nil, err

@@ -27,7 +27,7 @@ func grantOnParameters(x *change.Txn, stmt *ast.Grant) error {
 			if err = settings.CheckName(n.Name); err == nil {
 				id, err = x.NewID()
 			}
-			d = &catalog.ParameterGrants{Header: catalog.Header{ID: id, Name: n.Name}}
+			d = &catalog.ParameterGrants{ID: id, Name: n.Name}
 		}
 		if err == nil {
 			err = grantOn(x, d, stmt, edit)

@@ -70,7 +70,7 @@ func CreateRole(x *change.Txn, stmt *ast.CreateRole) error {
 	if id != 0 {
 		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateObject, "role %q already exists", name))
 	}
-	r := &catalog.Role{Header: catalog.Header{Name: name}, Inherit: true, ConnLimit: -1, Login: strings.EqualFold(stmt.Keyword, "user")}
+	r := &catalog.Role{Name: name, Inherit: true, ConnLimit: -1, Login: strings.EqualFold(stmt.Keyword, "user")}
 	r.Creators = x.Catalog.ByID(x.Session.UserID()).(*catalog.Role).Descent()
 	if r.ID, err = x.NewID(); err != nil {
 		return err

@@ -105,7 +105,7 @@ func changeCluster(x *change.Txn, edit func(*catalog.Cluster) error) error {
 	}
 	c, ok := d.(*catalog.Cluster)
 	if !ok {
-		c = &catalog.Cluster{Header: catalog.Header{ID: catalog.ClusterSettings}}
+		c = &catalog.Cluster{ID: catalog.ClusterSettings}
 	}
 	if err := edit(c); err != nil {
 		return err

@@ -57,7 +57,7 @@ func newHost(t *testing.T, rows ...types.Row) *host {
 
 func newTable(id catalog.ID, name string) *catalog.Table {
 	return &catalog.Table{
-		Header: catalog.Header{ID: id, Name: name},
+		ID: id, Name: name,
 		Columns: []catalog.Column{
 			{Num: columnK, Name: "k", Type: types.Int8, NotNull: true},
 			{Num: columnV, Name: "v", Type: types.Int8},

@@ -294,7 +294,7 @@ func (x *Txn) CheckDefault(c *catalog.Column, sql string) error {
 func (x *Txn) bindDefaultIn(contextOf func(*catalog.Table) *bind.Context, c *catalog.Column, sql string) (expr.Expr, error) {
 	col := *c
 	col.Num, col.Default, col.Generated, col.Virtual, col.Identity = 1, &catalog.Expr{SQL: sql}, nil, false, 0
-	t := &catalog.Table{Header: catalog.Header{ID: 1, Name: "\x00default"}, Columns: []catalog.Column{col}}
+	t := &catalog.Table{ID: 1, Name: "\x00default", Columns: []catalog.Column{col}}
 	t.Primary = catalog.Index{ID: 1, Hidden: true}
 	l, err := bind.Statement(x.Ctx, contextOf(t), &ast.Insert{Table: &ast.TableRef{Name: ast.ObjectName{Name: t.Name, Pos: ast.NoPos}}})
 	if err != nil {
@@ -321,7 +321,7 @@ func (x *Txn) bindDefaultIn(contextOf func(*catalog.Table) *bind.Context, c *cat
 }
 
 func (x *Txn) defaultMismatch(c *catalog.Column, sql string, e *sqlstate.Error) error {
-	bound, err := x.BindStored(&catalog.Table{Header: catalog.Header{ID: 1, Name: "\x00default"}}, "DEFAULT expressions", sql)
+	bound, err := x.BindStored(&catalog.Table{ID: 1, Name: "\x00default"}, "DEFAULT expressions", sql)
 	if err != nil {
 		return e
 	}

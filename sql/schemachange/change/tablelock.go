@@ -123,7 +123,7 @@ const yieldsMax = 8
 // lets them pass: it releases its locks, and waits for the present users before it blocks new ones again.
 func (e *Node) queue(ctx context.Context, coll *catalog.Collection, txn locker, id catalog.ID, m *levelEffect, noWait bool) error {
 	locks := &coll.Locks
-	r := lockRequest{SchemaLockRequest: SchemaLockRequest{Table: id, From: m.from, NoWait: noWait}, mode: m.name, prepared: m.from, timeout: locks.Timeout}
+	r := lockRequest{Table: id, From: m.from, NoWait: noWait, mode: m.name, prepared: m.from, timeout: locks.Timeout}
 	holds := slices.ContainsFunc(locks.RelationLocks(), func(k catalog.TableLockInfo) bool { return k.Table == id && k.Granted })
 	for yields := 0; ; yields++ {
 		seq, w := coll.Txn().Control().Meta().Seq, locks.Waiter(ctx)

@@ -66,8 +66,8 @@ func (x *Txn) tempSchema(n ast.ObjectName) (*catalog.Schema, error) {
 			return nil, err
 		}
 	}
-	sc := &catalog.Schema{Header: catalog.Header{ID: *id, Name: catalog.TempSchemaPrefix + strconv.Itoa(int(*id)),
-		Database: x.Catalog.Path.Database, Owner: catalog.RoleRoot}}
+	sc := &catalog.Schema{ID: *id, Name: catalog.TempSchemaPrefix + strconv.Itoa(int(*id)),
+		Database: x.Catalog.Path.Database, Owner: catalog.RoleRoot}
 	return sc, x.Catalog.Put(x.Ctx, sc)
 }
 

@@ -157,7 +157,7 @@ func (x *Txn) IsSmall(t *catalog.Table) (bool, error) {
 	if !t.InRanges() {
 		return true, nil
 	}
-	b := kv.Batch{Header: kv.Header{ReadTS: x.Node.Config.DB.Now()}}
+	b := kv.Batch{ReadTS: x.Node.Config.DB.Now()}
 	span := rowenc.RowSpan(t)
 	b.Ops = []kv.Op{{Kind: kv.OpScan, Key: span.Start, EndKey: span.End, MaxRows: smallRows + 1, Rows: new(kv.Rows)}}
 	err := x.Node.Config.DB.Send(x.Ctx, &b)

@@ -172,7 +172,7 @@ func undropDatabase(x *change.Txn, name, as, ownerName string) error {
 	if err := checkOwnDrop(x, name, dropped); err != nil {
 		return err
 	}
-	db := &catalog.Database{Header: catalog.Header{Name: as}}
+	db := &catalog.Database{Name: as}
 	if db.ID, err = x.NewID(); err != nil {
 		return err
 	}

@@ -49,7 +49,7 @@ func CreateAggregate(x *change.Txn, stmt *ast.CreateAggregate) error {
 	if err != nil {
 		return err
 	}
-	a := &catalog.Aggregate{AggregateState: catalog.AggregateState{Type: t}}
+	a := &catalog.Aggregate{Type: t}
 	if first := slices.IndexFunc(stmt.Args.Args, func(p ast.FuncArg) bool { return p.Sorted }); first >= 0 {
 		a.Kind, a.Direct = 'o', int32(first)
 	}

@@ -66,7 +66,7 @@ func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 		return change.Denied("permission denied to create event trigger %q", stmt.Name).
 			WithHint("Must be superuser to create an event trigger.")
 	}
-	g := &catalog.EventTrigger{Header: catalog.Header{Name: stmt.Name, Database: x.Catalog.Path.Database, Owner: x.Session.UserID()}, Event: stmt.Event}
+	g := &catalog.EventTrigger{Name: stmt.Name, Database: x.Catalog.Path.Database, Owner: x.Session.UserID(), Event: stmt.Event}
 	switch stmt.Event {
 	case change.CommandStart, change.CommandEnd, change.ObjectDrop, change.TableRewrite:
 	case "login":

@@ -115,7 +115,7 @@ func (in installer) create(name string, wanted *string) (*catalog.Extension, err
 		return nil, err
 	}
 	e := &catalog.Extension{Release: path[0],
-		Header: catalog.Header{Name: name, Database: x.Catalog.Path.Database, Schema: sc.ID, Owner: x.Session.UserID(), Comment: p.Comment}}
+		Name: name, Database: x.Catalog.Path.Database, Schema: sc.ID, Owner: x.Session.UserID(), Comment: p.Comment}
 	if !files.HasScripts() {
 		return e, createBundled(x, e, sc)
 	}

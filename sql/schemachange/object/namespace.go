@@ -43,7 +43,7 @@ func CreateSchema(x *change.Txn, stmt *ast.CreateSchema) error {
 	if id != 0 || name == catalog.InformationSchemaName {
 		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateSchema, "schema %q already exists", name))
 	}
-	sc := &catalog.Schema{Header: catalog.Header{Name: name, Database: x.Catalog.Path.Database, Owner: owner}}
+	sc := &catalog.Schema{Name: name, Database: x.Catalog.Path.Database, Owner: owner}
 	if err := x.PutNew(sc); err != nil {
 		return err
 	}
@@ -118,7 +118,7 @@ func CreateDatabase(x *change.Txn, stmt *ast.CreateDatabase) error {
 	if id != 0 {
 		return x.IfNotExists(stmt.IfNotExists, sqlstate.New(sqlstate.DuplicateDatabase, "database %q already exists", stmt.Name))
 	}
-	db := &catalog.Database{Header: catalog.Header{Name: stmt.Name, Owner: x.Session.UserID()}, ConnLimit: -1}
+	db := &catalog.Database{Name: stmt.Name, Owner: x.Session.UserID(), ConnLimit: -1}
 	template := "template1"
 	for _, o := range stmt.Options {
 		switch value := change.OptionText(o.Value); o.Name {

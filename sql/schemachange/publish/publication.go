@@ -27,7 +27,7 @@ func CreatePublication(x *change.Txn, stmt *ast.CreatePublication) error {
 		return err
 	}
 	p := &catalog.Publication{
-		Header: catalog.Header{Name: stmt.Name, Database: db.ID, Owner: x.Session.UserID()}, AllTables: stmt.AllTables, Actions: catalog.AllActions,
+		Name: stmt.Name, Database: db.ID, Owner: x.Session.UserID(), AllTables: stmt.AllTables, Actions: catalog.AllActions,
 	}
 	if err := setPublicationOptions(x, p, stmt.Options); err != nil {
 		return err

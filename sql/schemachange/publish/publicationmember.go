@@ -120,7 +120,7 @@ func noColumnList(x *change.Txn, p *catalog.Publication, rel catalog.Descriptor,
 
 func addPublished(x *change.Txn, p *catalog.Publication, l listed) (err error) {
 	h := l.object.Head()
-	m := &catalog.PublicationMember{Header: catalog.Header{Database: p.Database}, Publication: p.ID, Object: h.ID, OfSchema: l.Table == nil}
+	m := &catalog.PublicationMember{Database: p.Database, Publication: p.ID, Object: h.ID, OfSchema: l.Table == nil}
 	kind := "schema"
 	if !m.OfSchema {
 		kind = "relation"

@@ -70,7 +70,7 @@ func CreateSubscription(x *change.Txn, stmt *ast.CreateSubscription) error {
 
 // addSubscription writes the descriptor and the job of a new subscription.
 func addSubscription(x *change.Txn, name string, p *subscriptionParams) (sub *catalog.Subscription, err error) {
-	sub = &catalog.Subscription{Header: catalog.Header{Name: name, Database: x.Catalog.Path.Database, Owner: x.Session.UserID()}}
+	sub = &catalog.Subscription{Name: name, Database: x.Catalog.Path.Database, Owner: x.Session.UserID()}
 	// DROP DATABASE must see the subscription, or it would leave the job behind.
 	if _, err := x.Lock(sub.Database); err != nil {
 		return nil, err
@@ -288,7 +288,7 @@ func DropSubscription(x *change.Txn, stmt *ast.Drop) error {
 		return err
 	}
 	if x.Events.Watched {
-		x.Events.Dropped = append(x.Events.Dropped, change.DroppedPart{Part: change.Part{Obj: sub, ID: sub.ID}, Target: true})
+		x.Events.Dropped = append(x.Events.Dropped, change.DroppedPart{Obj: sub, ID: sub.ID, Target: true})
 	}
 	return x.Catalog.Remove(x.Ctx, sub)
 }

@@ -155,7 +155,7 @@ func boundValue(x *change.Txn, parent *catalog.Table, k *catalog.IndexColumn, e 
 	if c := change.ColumnIn(e); c != nil {
 		return catalog.BoundValue{}, sqlstate.New(sqlstate.FeatureNotSupported, "cannot use column reference in partition bound expression").At(int(c.Pos))
 	}
-	none := &catalog.Table{Header: catalog.Header{ID: 1, Name: "\x00default"}}
+	none := &catalog.Table{ID: 1, Name: "\x00default"}
 	bound, err := x.BindOver(none, "partition bound", e)
 	if err != nil {
 		return catalog.BoundValue{}, err

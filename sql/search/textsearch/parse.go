@@ -35,7 +35,7 @@ const operatorCharacters = "!&|()<"
 // Parse reads a query whose words still need dictionaries. Operators without arguments disappear with the words that interpret
 // ignores, and phrases keep the distances between the others. A nil result has no lexemes.
 func Parse(text string, syntax Syntax, interpret Interpreter) (*Query, error) {
-	p := parser{scanner: scanner{text: text, typeName: "tsquery", delimiters: operatorCharacters}, interpret: interpret}
+	p := parser{text: text, typeName: "tsquery", delimiters: operatorCharacters, interpret: interpret}
 	if syntax == Web {
 		p.scanner.delimiters += `"`
 		p.scanner.plain = true

@@ -114,7 +114,7 @@ func (m *merge) collect(ctx context.Context) error {
 // addLive adds the nodes of a graph that are not stale.
 func (m *merge) addLive(ctx context.Context, g *hnsw.Graph) error {
 	for first := 0; first < g.Len(); first += checkBatch {
-		b := kv.Batch{Header: kv.Header{ReadTS: m.at}, Ops: make([]kv.Op, min(checkBatch, g.Len()-first))}
+		b := kv.Batch{ReadTS: m.at, Ops: make([]kv.Op, min(checkBatch, g.Len()-first))}
 		for i := range b.Ops {
 			b.Ops[i] = kv.Op{Kind: kv.OpGet, Key: m.ix.rowKey(g.Key(uint32(first + i)))}
 		}

@@ -91,7 +91,7 @@ func Compile(pattern string, f Flags, interrupt Interrupt) (re *Regexp, err erro
 		return nil, errTooBig
 	}
 	m := &meter{interrupt: interrupt}
-	p := &parser{lexer: lexer{s: pattern, f: f}, meter: m, closed: map[int]*part{}}
+	p := &parser{s: pattern, f: f, meter: m, closed: map[int]*part{}}
 	p.prefix()
 	p.advance()
 	root := p.alternatives()

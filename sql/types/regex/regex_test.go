@@ -135,7 +135,7 @@ func TestSize(t *testing.T) {
 // TestNoAtoms checks that the parser gives up on expressions that have many tokens, but no atoms.
 func TestNoAtoms(t *testing.T) {
 	for _, token := range []string{"|", "^"} {
-		p := &parser{lexer: lexer{s: strings.Repeat(token, 1<<20)}, meter: &meter{}}
+		p := &parser{s: strings.Repeat(token, 1<<20), meter: &meter{}}
 		require.PanicsWithValue(t, errTooBig, func() {
 			p.advance()
 			p.alternatives()

@@ -108,11 +108,11 @@ type Reader interface {
 func NewReader(o Options, columns int) Reader {
 	switch o.Kind {
 	case CSV:
-		return &csvReader{lines: lines{o: o, columns: columns}}
+		return &csvReader{o: o, columns: columns}
 	case Binary:
 		return &binaryReader{columns: columns}
 	}
-	return &textReader{lines: lines{o: o, columns: columns}}
+	return &textReader{o: o, columns: columns}
 }
 
 // buffer holds the input that has not been consumed. Feed discards consumed bytes.

@@ -309,7 +309,7 @@ func (a *Analyst) read(ctx context.Context, t *catalog.Table, at hlc.Timestamp) 
 	env.Active, env.Deferred, env.Changes = new([]*plan.Physical), new(write.Deferred), new(stats.Changes)
 	env.Journal = new(journal.Writer)
 	c := env.NewContext(run.Statement{
-		Txn: run.TxnOf(tx), Eval: expr.NewEvalContext(ctx, settings), Mem: mem, FastPaths: run.FastPaths{PushDown: true},
+		Txn: run.TxnOf(tx), Eval: expr.NewEvalContext(ctx, settings), Mem: mem, PushDown: true,
 	})
 	began := time.Now()
 	pace := func() error {
