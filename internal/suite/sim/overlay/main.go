@@ -32,39 +32,39 @@ type patch struct {
 	file string
 	// old must occur in the file: exactly once, unless everywhere is set.
 	old string
-	// new replaces old. "&" stands for old.
+	// new replaces old. "$0" stands for old.
 	new        string
 	everywhere bool
 }
 
 var patches = []patch{
 	// One processor.
-	{file: "runtime/proc.go", old: "if procresize(procs) != nil {", new: "procs, sched.customGOMAXPROCS = 1, true; &"},
+	{file: "runtime/proc.go", old: "if procresize(procs) != nil {", new: "procs, sched.customGOMAXPROCS = 1, true; $0"},
 
 	// Turns.
-	{file: "runtime/proc.go", old: "func runqput(pp *p, gp *g, next bool) {", new: "& if seededPut(gp) { return };"},
+	{file: "runtime/proc.go", old: "func runqput(pp *p, gp *g, next bool) {", new: "$0 if seededPut(gp) { return };"},
 	{file: "runtime/proc.go", old: "\n\t// Poll network.\n", new: "\nif gp := seededGet(); gp != nil { return gp, false, false }\n"},
-	{file: "runtime/proc.go", old: "func handoffp(pp *p) {", new: "& if seededHasWork() { startm(pp, false, false); return };"},
-	{file: "runtime/proc.go", old: "func execute(gp *g, inheritTime bool) {", new: "& seededBeginTurn(gp);"},
-	{file: "runtime/coro.go", old: "setGNoWB(&mp.curg, gnext)", new: "&; seededBeginTurn(gnext)"},
-	{file: "runtime/proc.go", old: "func park_m(gp *g) {", new: "& seededPark(gp);"},
-	{file: "runtime/proc.go", old: "func goexit0(gp *g) {", new: "& seededEndTurn(gp);"},
-	{file: "runtime/proc.go", old: "func gosched_m(gp *g) {", new: "& if seededEndTurn(gp) { goyield_m(gp) };"},
-	{file: "sync/mutex.go", old: "func (m *Mutex) Lock() {", new: "& countLock();"},
-	{file: "sync/pool.go", old: "func runtime_procUnpin()", new: "&; func countLock() { runtime.SeededCountLock() }"}, // this file imports runtime
+	{file: "runtime/proc.go", old: "func handoffp(pp *p) {", new: "$0 if seededHasWork() { startm(pp, false, false); return };"},
+	{file: "runtime/proc.go", old: "func execute(gp *g, inheritTime bool) {", new: "$0 seededBeginTurn(gp);"},
+	{file: "runtime/coro.go", old: "setGNoWB(&mp.curg, gnext)", new: "$0; seededBeginTurn(gnext)"},
+	{file: "runtime/proc.go", old: "func park_m(gp *g) {", new: "$0 seededPark(gp);"},
+	{file: "runtime/proc.go", old: "func goexit0(gp *g) {", new: "$0 seededEndTurn(gp);"},
+	{file: "runtime/proc.go", old: "func gosched_m(gp *g) {", new: "$0 if seededEndTurn(gp) { goyield_m(gp) };"},
+	{file: "sync/mutex.go", old: "func (m *Mutex) Lock() {", new: "$0 countLock();"},
+	{file: "sync/pool.go", old: "func runtime_procUnpin()", new: "$0; func countLock() { runtime.SeededCountLock() }"}, // this file imports runtime
 
 	// Choices.
 	{file: "runtime/select.go", old: "cheaprandn(", new: "seededRandn("},
 	{file: "runtime/time.go", old: "t.rand = cheaprand()", new: "t.rand = uint32(seededRand())"},
-	{file: "runtime/rand.go", old: "func maps_rand() uint64 {", new: "& if isSeeded(getg()) { return seeded.state };"},
-	{file: "runtime/rand.go", old: "func legacy_fastrand64() uint64 {", new: "& if isSeeded(getg()) { return seededRand() };"},
+	{file: "runtime/rand.go", old: "func maps_rand() uint64 {", new: "$0 if isSeeded(getg()) { return seeded.state };"},
+	{file: "runtime/rand.go", old: "func legacy_fastrand64() uint64 {", new: "$0 if isSeeded(getg()) { return seededRand() };"},
 	{file: "math/rand/rand.go", old: "runtime_rand runtime.rand", new: "runtime_rand runtime.seededRand"},
 	{file: "math/rand/v2/rand.go", old: "runtime_rand runtime.rand", new: "runtime_rand runtime.seededRand"},
 
 	// A select starts the timers of its channels in the order of the channels' addresses. Serial numbers replace these.
-	{file: "runtime/chan.go", old: "*synctestBubble", new: "&; serial uintptr"},
-	{file: "runtime/chan.go", old: "c.bubble = b", new: "&; c.serial = seededSerial()"},
-	{file: "runtime/select.go", old: "func (c *hchan) sortkey() uintptr {", new: "& if c.serial != 0 { return c.serial };"},
+	{file: "runtime/chan.go", old: "*synctestBubble", new: "$0; serial uintptr"},
+	{file: "runtime/chan.go", old: "c.bubble = b", new: "$0; c.serial = seededSerial()"},
+	{file: "runtime/select.go", old: "func (c *hchan) sortkey() uintptr {", new: "$0 if c.serial != 0 { return c.serial };"},
 
 	// Hashes.
 	{file: "internal/runtime/maps/runtime_alg.go", old: "bootstrapRand()", new: "seededKey(i)", everywhere: true},
@@ -75,9 +75,9 @@ var patches = []patch{
 
 	// Effects of real time: a mutex changes its order after a long wait. The garbage collector empties pools, and interrupts the
 	// removal of stopped timers.
-	{file: "runtime/time.go", old: "if gp.preemptStop {", new: "if isSeeded(gp) {} else &"},
-	{file: "runtime/sema.go", old: "func internal_sync_nanotime() int64 {", new: "& if isSeeded(getg()) { return seeded.bubble.now };"},
-	{file: "runtime/mgc.go", old: "\tpoolcleanup()", new: "if !seededRunning() { & }"},
+	{file: "runtime/time.go", old: "if gp.preemptStop {", new: "if isSeeded(gp) {} else $0"},
+	{file: "runtime/sema.go", old: "func internal_sync_nanotime() int64 {", new: "$0 if isSeeded(getg()) { return seeded.bubble.now };"},
+	{file: "runtime/mgc.go", old: "\tpoolcleanup()", new: "if !seededRunning() { $0 }"},
 
 	// Statements decide by the load of the scheduler whether to read in parallel. The real load includes the garbage collector.
 	{file: "runtime/metrics.go", old: "out.scalar = in.schedStats.gRunning", new: "out.scalar = 1"},
@@ -91,7 +91,7 @@ func hashesIn(file string) patch {
 // fastHashesIn patches the functions for maps with common types of keys, which call their hash functions directly.
 func fastHashesIn(file string) patch {
 	const old = "if memHashAESImplemented && UseAeshash {"
-	return patch{file: "internal/runtime/maps/" + file, old: old, new: "if k := key; true { hash = seededHash(typ, abi.NoEscape(unsafe.Pointer(&k)), 0) } else &", everywhere: true}
+	return patch{file: "internal/runtime/maps/" + file, old: old, new: "if k := key; true { hash = seededHash(typ, abi.NoEscape(unsafe.Pointer(&k)), 0) } else $0", everywhere: true}
 }
 
 // apply returns the changed text. No patch adds a line, so the positions in stack traces stay right.
@@ -99,7 +99,7 @@ func (p patch) apply(text string) (string, error) {
 	if n := strings.Count(text, p.old); n == 0 || n > 1 && !p.everywhere {
 		return "", fmt.Errorf("%s has %q %d times: the patches are for Go 1.27, and need an update for this release", p.file, p.old, n)
 	}
-	return strings.ReplaceAll(text, p.old, strings.ReplaceAll(p.new, "&", p.old)), nil
+	return strings.ReplaceAll(text, p.old, strings.ReplaceAll(p.new, "$0", p.old)), nil
 }
 
 // changedFiles returns the text of all new and changed files, by their names below src.

@@ -15,7 +15,7 @@ func TestPatchesFit(t *testing.T) {
 }
 
 func TestApply(t *testing.T) {
-	p := patch{file: "f.go", old: "a()", new: "&; b()"}
+	p := patch{file: "f.go", old: "a()", new: "$0; b()"}
 	text, err := p.apply("{ a() }")
 	require.NoError(t, err)
 	require.Equal(t, "{ a(); b() }", text)
