@@ -466,6 +466,18 @@ func TestTransferGivenUp(t *testing.T) {
 	}
 }
 
+// TestEndLease checks that the lease of a term is over at once, and that the group then gets a new one.
+func TestEndLease(t *testing.T) {
+	c := newTestCluster(t, 3, 3)
+	l := c.leader()
+	c.propose(l, "a")
+	term := l.group().Lease().Term
+	l.group().EndLease(term)
+	lease := l.group().Lease()
+	require.False(t, lease.Held && lease.Term == term)
+	c.propose(c.leader(), "b")
+}
+
 // TestCrashOfAllStores crashes all stores at the same time. Acknowledged commands must survive and be applied once.
 func TestCrashOfAllStores(t *testing.T) {
 	c := newTestCluster(t, 3, 3)

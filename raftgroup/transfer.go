@@ -55,9 +55,37 @@ func (g *Group) TransferLeader(ctx context.Context, to ReplicaID) error {
 	}
 }
 
-// beginTransfer gives up the lease, and starts the transfer of the leadership to a voter. Only the goroutine that is processing the group
-// may call it.
-func (g *Group) beginTransfer(to ReplicaID) error {
+// CheckTransfer returns the error with which TransferLeader would refuse to begin now, or nil.
+func (g *Group) CheckTransfer(ctx context.Context, to ReplicaID) error {
+	result := make(chan error, 1)
+	if !g.callOr(func() { result <- g.checkTransfer(to) }, func() { result <- ErrStopped }) {
+		return ErrStopped
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// EndLease ends the lease of the given term, if this replica still has it, and campaigns for a new one. The lease is over when EndLease returns.
+func (g *Group) EndLease(term Term) {
+	done := make(chan struct{})
+	end := func() {
+		if g.term == uint64(term) && g.transferTerm != g.term {
+			g.transferTerm, g.ticksInTransfer = g.term, 0
+			g.publish()
+			g.campaignAgain(g.term)
+		}
+		close(done)
+	}
+	if g.callOr(end, func() { close(done) }) {
+		<-done
+	}
+}
+
+func (g *Group) checkTransfer(to ReplicaID) error {
 	st := g.rn.BasicStatus()
 	if st.RaftState != raft.StateLeader {
 		return &NotLeaderError{Group: g.id, Term: Term(st.GetTerm()), Leader: g.member(st.Lead)}
@@ -77,9 +105,18 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 		// sent again from the beginning.
 		return fmt.Errorf("%w: %s waits for a Raft snapshot", ErrTransferFailed, g.members[target].Store)
 	}
+	return nil
+}
+
+// beginTransfer gives up the lease, and starts the transfer of the leadership to a voter. Only the goroutine that is processing the group
+// may call it.
+func (g *Group) beginTransfer(to ReplicaID) error {
+	if err := g.checkTransfer(to); err != nil {
+		return err
+	}
 	// Give up the lease before Raft tells the target to campaign. That message carries a reading of this store's clock, which is then above
 	// all timestamps that this replica has served. The target starts its lease above that reading, so the two leases do not overlap.
-	g.transferTerm, g.ticksInTransfer = st.GetTerm(), 0
+	g.transferTerm, g.ticksInTransfer = g.rn.BasicStatus().GetTerm(), 0
 	g.publish()
 	g.sendNotices()
 	g.rn.TransferLeader(uint64(to))

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/system"
@@ -400,12 +401,12 @@ func (d *ddl) SessionUserID() catalog.ID { return d.state.SessionUserID }
 func (d *ddl) Alone() bool { return d.state.Txn.Block == session.BlockNone }
 
 // BeforeSeparateCommit is for change.Session. Tools for migrations rely on an advisory lock, so it verifies these locks.
-func (d *ddl) BeforeSeparateCommit() error {
-	if _, err := d.advisory.Verify(d.state.Ctx); err != nil {
-		return err
+func (d *ddl) BeforeSeparateCommit() (hlc.Timestamp, error) {
+	deadline, err := d.advisory.Verify(d.state.Ctx)
+	if err == nil {
+		d.recorder.AuditRunning()
 	}
-	d.recorder.AuditRunning()
-	return nil
+	return deadline, err
 }
 
 // RunAlone is for change.Session.

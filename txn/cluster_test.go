@@ -46,6 +46,8 @@ type group struct {
 func (g *group) Lease() raftgroup.Lease                               { return *g.lease.Load() }
 func (g *group) SendNotices()                                         {}
 func (g *group) Wake()                                                {}
+func (g *group) CheckTransfer(context.Context, keys.ReplicaID) error  { return nil }
+func (g *group) EndLease(raftgroup.Term)                              {}
 func (g *group) TransferLeader(context.Context, keys.ReplicaID) error { return nil }
 func (g *group) ChangeMembers(context.Context, *raftgroup.Proposal, []raftgroup.MemberChange) error {
 	return errors.New("not in this test")

@@ -91,6 +91,13 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 }
 
 func (r *Replica) lockAdmin(ctx context.Context) error {
+	if restored := r.locksRestored.Load(); restored != nil { // a transfer, a split or a merge must pass on all row locks
+		select {
+		case <-*restored:
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
 	select {
 	case r.admin <- struct{}{}:
 		return nil
@@ -413,26 +420,32 @@ func (r *Replica) TransferLease(ctx context.Context, to keys.StoreID) error {
 	if err != nil {
 		return err
 	}
+	defer r.release(guard)
 	l, held := r.lease(r.cfg.Clock.Now(), 0)
 	if !held {
-		r.release(guard)
 		return r.notLeaseholder(l)
 	}
+	g := r.group.Load().g
+	if err := g.CheckTransfer(ctx, target.Replica); err != nil {
+		return err
+	}
 	if err := r.endReadLeases(ctx, l.Term); err != nil {
-		r.release(guard)
 		return err
 	}
-	if err := r.handOver(ctx, l.Term); err != nil {
-		r.release(guard)
-		return err
+	err = r.handOver(ctx, l.Term)
+	mayBeLogged := err == nil || kv.IsAmbiguous(err)
+	if err == nil {
+		err = g.TransferLeader(ctx, target.Replica)
 	}
-	err = r.group.Load().g.TransferLeader(ctx, target.Replica)
-	r.release(guard)
+	if err != nil && mayBeLogged {
+		// The next leaseholder takes the handover for the last state of this lease. So this lease must grant no more locks.
+		g.EndLease(l.Term)
+	}
 	return err
 }
 
-// Handover writes the leaseholder's in-memory row locks to the Raft log, so that the next leaseholder has them. Call it before a shutdown
-// that lets the lease expire instead of transferring it. Locks that are taken after the call are lost with the lease (I13).
+// Handover writes the leaseholder's in-memory row locks to the Raft log, so that the next leaseholder has them. It is for tests with a single
+// replica. The caller must end the lease before any other lock is granted (I13).
 func (r *Replica) Handover(ctx context.Context) error {
 	if err := r.lockAdmin(ctx); err != nil {
 		return err
@@ -458,29 +471,46 @@ func (r *Replica) handOver(ctx context.Context, term raftgroup.Term) error {
 	return r.run(ctx, p, &command{kind: cmdHandover, trigger: locks}, term, nil, nil)
 }
 
-// AnnounceLostLocks tells the other replicas that the leaseholder may take away locks whose guarantee has ended before ts. Call it before taking
-// a lock from a holder that may be alive. Otherwise only this node would know of the loss, and after its crash the next leaseholder would give
-// the lock back (I13).
-func (r *Replica) AnnounceLostLocks(ctx context.Context, ts hlc.Timestamp) error {
+// AnnounceLostLocks tells the other replicas that the leaseholder may take away locks whose guarantee ends before ts, and then calls release. Use
+// it to take a lock from a holder that may be alive. Otherwise only this node would know of the loss, and after its crash the next leaseholder would
+// give the lock back (I13).
+func (r *Replica) AnnounceLostLocks(ctx context.Context, ts hlc.Timestamp, release func()) error {
+	return r.announce(ctx, cmdLostLocks, func() []byte { return binary.LittleEndian.AppendUint64(nil, uint64(ts)) }, release)
+}
+
+// AnnounceHeldLocks tells the other replicas which locks the leaseholder has now. If it crashes, its successor then knows that these locks have
+// survived all earlier changes of the lease (PreviousLease.Held). The function list encodes them.
+func (r *Replica) AnnounceHeldLocks(ctx context.Context, list func() []byte) error {
+	if err := r.CheckLease(ctx); err != nil {
+		return err
+	}
+	if err := r.lockAdmin(ctx); err != nil { // a split or a merge must not overtake the list
+		return err
+	}
+	defer r.unlockAdmin()
+	return r.announce(ctx, cmdHeldLocks, list, func() {})
+}
+
+// announce logs a command about locks, and then calls after. Announcements run one at a time. So a list that follows a loss in the log
+// cannot have the lost locks.
+func (r *Replica) announce(ctx context.Context, kind commandKind, trigger func() []byte, after func()) error {
+	select {
+	case r.announcing <- struct{}{}:
+		defer func() { <-r.announcing }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	l, held := r.lease(r.cfg.Clock.Now(), 0)
 	if !held {
 		return r.notLeaseholder(l)
 	}
 	p := &pending{}
 	p.proposal.Owner = p
-	return r.run(ctx, p, &command{kind: cmdLostLocks, trigger: binary.LittleEndian.AppendUint64(nil, uint64(ts))}, l.Term, nil, nil)
-}
-
-// AnnounceHeldLocks tells the other replicas which locks the leaseholder has now. If it crashes, its successor then knows that these locks have
-// survived all earlier changes of the lease (PreviousLease.Held).
-func (r *Replica) AnnounceHeldLocks(ctx context.Context) error {
-	if err := r.CheckLease(ctx); err != nil {
+	if err := r.run(ctx, p, &command{kind: kind, trigger: trigger()}, l.Term, nil, nil); err != nil {
 		return err
 	}
-	term := r.Lease().Term
-	p := &pending{}
-	p.proposal.Owner = p
-	return r.run(ctx, p, &command{kind: cmdHeldLocks, trigger: r.p.ExportLocks(everything)}, term, nil, nil)
+	after()
+	return nil
 }
 
 // SetGCThreshold raises the timestamp at or below which reads are refused. The garbage collection queue calls it before it

@@ -23,18 +23,18 @@ import (
 // noParticipant is a Participant whose methods are never called.
 type noParticipant struct{}
 
-func (noParticipant) Skip(*Request, int) bool                   { return false }
-func (noParticipant) Sequence(*Request) (bool, error)           { return true, nil }
-func (noParticipant) Wait(context.Context, *Request) error      { return nil }
-func (noParticipant) Finish(*Request, error)                    {}
-func (noParticipant) Evaluate(context.Context, *Request) error  { return errors.ErrUnsupported }
-func (noParticipant) LeaseStarted(hlc.Timestamp, PreviousLease) {}
-func (noParticipant) LeaseEnded(error)                          {}
-func (noParticipant) ExportLocks(keys.Span) []byte              { return nil }
-func (noParticipant) ImportLocks([]byte)                        {}
-func (noParticipant) DropLocks(keys.Span, error)                {}
-func (noParticipant) OldestHolder() hlc.Timestamp               { return hlc.Max }
-func (noParticipant) LockCount() int                            { return 0 }
+func (noParticipant) Skip(*Request, int) bool                                   { return false }
+func (noParticipant) Sequence(*Request) (bool, error)                           { return true, nil }
+func (noParticipant) Wait(context.Context, *Request) error                      { return nil }
+func (noParticipant) Finish(*Request, error)                                    {}
+func (noParticipant) Evaluate(context.Context, *Request) error                  { return errors.ErrUnsupported }
+func (noParticipant) LeaseStarted(hlc.Timestamp, PreviousLease) <-chan struct{} { return nil }
+func (noParticipant) LeaseEnded(error)                                          {}
+func (noParticipant) ExportLocks(keys.Span) []byte                              { return nil }
+func (noParticipant) ImportLocks([]byte)                                        {}
+func (noParticipant) DropLocks(keys.Span, error)                                {}
+func (noParticipant) OldestHolder() hlc.Timestamp                               { return hlc.Max }
+func (noParticipant) LockCount() int                                            { return 0 }
 
 func openEngine(t testing.TB, fs vfs.FS) *storage.Engine {
 	e, err := storage.Open(storage.Options{Dir: "state", FS: fs, BulkBytes: 1})

@@ -44,7 +44,7 @@ import (
 //	checksum   id (8)
 //	handover   the locks of the leaseholder, for the next leaseholder
 //	lost locks the time up to which the leaseholder may have taken locks away (8)
-//	held locks the locks of the leaseholder soon after the start of its lease
+//	held locks the locks of the leaseholder after it has inherited or lost some
 //
 // The floor in these commands is the leaseholder's clock reading when it built the command. All reads that the leaseholder has served are
 // below this timestamp. So the timestamp cache of the next leaseholder treats all these keys as read at the floor.

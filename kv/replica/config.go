@@ -89,6 +89,8 @@ type Group interface {
 	Propose(ctx context.Context, p *raftgroup.Proposal) error
 	Lease() raftgroup.Lease
 	ChangeMembers(ctx context.Context, p *raftgroup.Proposal, changes []raftgroup.MemberChange) error
+	CheckTransfer(ctx context.Context, to keys.ReplicaID) error
+	EndLease(term raftgroup.Term)
 	TransferLeader(ctx context.Context, to keys.ReplicaID) error
 	SendNotices()
 	Wake()

@@ -101,7 +101,10 @@ func (r *Replica) Apply(entries []raftgroup.Entry) error {
 func (r *Replica) newTerm(last raftgroup.Term) {
 	now := r.cfg.Clock.Now()
 	r.mu.Lock()
-	r.mu.lastTerm, r.mu.termBefore, r.mu.termBegan = last, r.mu.termBegan, now
+	r.mu.lastTerm, r.mu.intactBefore, r.mu.intactSince = last, r.mu.intactSince, now
+	if r.mu.heldTerm != last {
+		r.mu.held = nil
+	}
 	r.mu.Unlock()
 }
 
@@ -319,8 +322,8 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 			return err
 		}
 		a.r.mu.Lock()
-		a.r.mu.termBegan, a.r.mu.handover = max(a.r.mu.termBegan, ts), nil // an earlier handover may list these locks
-		a.r.mu.lossTerm = e.Term
+		a.r.mu.intactSince = max(a.r.mu.intactSince, ts)
+		a.r.mu.handover, a.r.mu.held = nil, nil // they may list these locks
 		a.r.mu.Unlock()
 		return a.commit()
 	case cmdHeldLocks:
@@ -369,7 +372,7 @@ func (a *applier) split(c *command, p *pending) error {
 	r.desc.Store(&left)
 	r.wakeLeaseWaiters()
 	r.mu.Lock()
-	s.Handover = &Handover{Outcomes: &r.outcomes, TermBegan: r.mu.termBegan}
+	s.Handover = &Handover{Outcomes: &r.outcomes, IntactSince: r.mu.intactSince}
 	r.mu.Unlock()
 	if r.Lease().Held {
 		span := keys.Span{Start: s.Right.Start, End: s.Right.End}
@@ -435,7 +438,7 @@ func (a *applier) merge(c *command, p *pending) error {
 	// lock from before the merge may have been lost.
 	now := r.cfg.Clock.Now()
 	r.mu.Lock()
-	r.mu.termBegan, r.mu.termBefore, r.mu.lossTerm = now, now, c.term
+	r.mu.intactSince, r.mu.intactBefore, r.mu.handover, r.mu.held = now, now, nil, nil
 	r.mu.Unlock()
 	var locks []byte
 	if p != nil {
@@ -540,11 +543,6 @@ func (a *applier) freeze(c *command) error {
 	return nil
 }
 
-// anyTerm is a value of mu.handoverTerm that matches every Raft term. A leaseholder tags the row locks that it hands over with its Raft
-// term. The next leaseholder checks this tag, to be sure that there was no other lease in between. After a split, this check cannot work
-// for the right range, which is a new Raft group with its own terms. So the locks that it inherits are tagged with anyTerm.
-const anyTerm = ^raftgroup.Term(0)
-
 // Seed passes the in-memory state of the left replica of a split to r, the right replica. Call it before the right range's Raft group is
 // opened. The state includes the list of recent commits and, if the left replica was the leaseholder, the row locks. h may be nil.
 func (r *Replica) Seed(h *Handover) {
@@ -557,11 +555,11 @@ func (r *Replica) Seed(h *Handover) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if h.TermBegan != 0 {
-		r.mu.termBegan = h.TermBegan
+	if h.IntactSince != 0 {
+		r.mu.intactSince = h.IntactSince
 	}
 	if h.Locks != nil {
-		r.mu.handover, r.mu.handoverTerm = h.Locks, anyTerm
+		r.mu.handover, r.mu.handoverTerm = h.Locks, raftgroup.InitialTerm // only for the first leaseholder
 	}
 }
 
@@ -592,7 +590,9 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 		cache := tscache.New(floor)
 		r.tsc.Store(cache)
 		r.grantor.Store(r.newGrantor(start, cache))
-		r.p.LeaseStarted(start, previous)
+		if restored := r.p.LeaseStarted(start, previous); restored != nil {
+			r.locksRestored.Store(&restored)
+		}
 		r.leaseTerm.Store(uint64(l.Term))
 	}
 	r.releaseLostBefore(l.Term)
@@ -604,14 +604,14 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 
 // takePreviousLeaseLocked returns what this replica knows about the locks of the last lease before the given term.
 func (r *Replica) takePreviousLeaseLocked(term raftgroup.Term) PreviousLease {
-	last, previous := r.mu.state.term, PreviousLease{IntactSince: r.mu.termBegan}
+	last, previous := r.mu.state.term, PreviousLease{IntactSince: r.mu.intactSince}
 	if last == term {
-		last, previous.IntactSince = r.mu.lastTerm, r.mu.termBefore
+		last, previous.IntactSince = r.mu.lastTerm, r.mu.intactBefore
 	}
-	if r.mu.handoverTerm == anyTerm || r.mu.handoverTerm == last {
+	if r.mu.handoverTerm == last {
 		previous.Handover = r.mu.handover
 	}
-	if r.mu.heldTerm == last && r.mu.lossTerm < last {
+	if r.mu.heldTerm == last {
 		previous.Held = r.mu.held
 	}
 	r.mu.handover, r.mu.held = nil, nil

@@ -51,7 +51,8 @@ type Evaluator interface {
 type PreviousLease struct {
 	// Handover lists all locks, if the predecessor has handed them over. It is nil after a crash.
 	Handover []byte
-	// IntactSince is the time after which the predecessor has lost no lock. So a lock whose guarantee has ended later has lasted until the end of the lease.
+	// IntactSince is the time after which the predecessor has lost no lock. If the guarantee of a lock ends after IntactSince, the lock has lasted
+	// until the end of the lease.
 	IntactSince hlc.Timestamp
 	// Held lists older locks that have also lasted, unless their holders have released them. It may be nil.
 	Held []byte
@@ -60,8 +61,9 @@ type PreviousLease struct {
 // LockKeeper manages the lock table, which holds the range's row locks in the leaseholder's memory. The goroutine that applies Raft entries
 // calls its methods, so they must not block.
 type LockKeeper interface {
-	// LeaseStarted tells the participant that this replica has the lease from the timestamp start on.
-	LeaseStarted(start hlc.Timestamp, previous PreviousLease)
+	// LeaseStarted tells the participant that this replica has the lease from the timestamp start on. If the participant must first search
+	// for the locks of the previous lease, it returns a channel that it closes afterwards.
+	LeaseStarted(start hlc.Timestamp, previous PreviousLease) (restored <-chan struct{})
 	// LeaseEnded drops all locks. Waiting requests fail with err.
 	LeaseEnded(err error)
 	// ExportLocks encodes the locks in a span, for splits, merges and planned lease transfers. It returns nil if there is nothing
@@ -117,8 +119,6 @@ type Handover struct {
 	// Outcomes lists the transactions that have recently committed in the range before the split. The right replica copies it, to answer
 	// coordinators that have lost the reply to a commit.
 	Outcomes *outcome.Memory
-	// TermBegan is when the left replica first saw its present Raft term (Replica.mu.termBegan). Row locks exist only in memory, so the
-	// change of leader at that time may have lost some. The right range's first leaseholder needs this time, because transactions that
-	// began before it may be affected.
-	TermBegan hlc.Timestamp
+	// IntactSince is the time after which the left range has lost no lock (PreviousLease.IntactSince).
+	IntactSince hlc.Timestamp
 }

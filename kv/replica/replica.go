@@ -80,6 +80,10 @@ type Replica struct {
 
 	// admin is a semaphore that admits one administrative operation at a time.
 	admin chan struct{}
+	// announcing is a semaphore for Replica.announce.
+	announcing chan struct{}
+	// locksRestored is the last channel that LockKeeper.LeaseStarted has returned.
+	locksRestored atomic.Pointer[<-chan struct{}]
 
 	mu struct {
 		sync.Mutex
@@ -93,19 +97,14 @@ type Replica struct {
 		// granted or released since. Raft terms without log entries do not matter here, because they had no leaseholder.
 		handover     []byte
 		handoverTerm raftgroup.Term
-		// termBegan is the time at which this replica has first seen an entry of the present Raft term. termBefore is the same for the
+		// intactSince is the time after which no row lock was lost, as far as this replica knows. It is the time at which the replica has first
+		// seen the present Raft term. A merge, a Raft snapshot and AnnounceLostLocks raise it. intactBefore is its last value in lastTerm, the
 		// previous term that had entries.
-		//
-		// A new leaseholder uses the start times of the Raft terms to tell which transactions may have lost row locks. These locks exist
-		// only in memory, and the previous leaseholder can hand over only the locks that it had itself. So a transaction that began before
-		// the previous leaseholder's term may have lost locks in an earlier failover. A merge and AnnounceLostLocks raise termBegan for the same
-		// purpose.
-		termBegan, termBefore hlc.Timestamp
-		lastTerm              raftgroup.Term
-		// held holds the encoded locks that the leaseholder of heldTerm has announced (AnnounceHeldLocks). lossTerm is the last term in which
-		// a leaseholder may have lost some of them again: by AnnounceLostLocks, in a merge, or in entries that this process has not seen.
-		held               []byte
-		heldTerm, lossTerm raftgroup.Term
+		intactSince, intactBefore hlc.Timestamp
+		lastTerm                  raftgroup.Term
+		// held holds the encoded locks that the leaseholder of heldTerm has announced (AnnounceHeldLocks). Each loss of locks clears it.
+		held     []byte
+		heldTerm raftgroup.Term
 		// lost lists the proposed commands whose outcome is unknown, and whose proposers have stopped waiting. Each keeps its latches until
 		// it is applied or its term ends, so that no read misses its writes.
 		lost []lostCommand
@@ -137,7 +136,7 @@ func New(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	r := &Replica{cfg: cfg.withDefaults(), admin: make(chan struct{}, 1)}
+	r := &Replica{cfg: cfg.withDefaults(), admin: make(chan struct{}, 1), announcing: make(chan struct{}, 1)}
 	r.tsc.Store(tscache.New(hlc.Max)) // until the first lease
 	r.mu.leaseChanged = make(chan struct{})
 	// Start the command ids at the present timestamp. They must differ from the ids that this replica used before a restart, possibly in
@@ -171,8 +170,8 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 	r.spills.Store(spills)
 	r.mu.Lock()
 	r.mu.state, r.mu.members = s, members
-	r.mu.termBegan = r.cfg.Clock.Now()
-	r.mu.termBefore, r.mu.lossTerm = r.mu.termBegan, s.term
+	r.mu.intactSince = r.cfg.Clock.Now()
+	r.mu.intactBefore, r.mu.handover, r.mu.held = r.mu.intactSince, nil, nil
 	r.mu.Unlock()
 	r.gcThreshold.Store(uint64(s.gcThreshold))
 	r.intents.Store(s.stats.Intents)

@@ -534,6 +534,9 @@ func (g *fakeGroup) ChangeMembers(ctx context.Context, p *raftgroup.Proposal, ch
 	return g.propose(&raftgroup.Proposal{Term: p.Term}, final)
 }
 
+func (g *fakeGroup) CheckTransfer(context.Context, keys.ReplicaID) error { return nil }
+func (g *fakeGroup) EndLease(raftgroup.Term)                             {}
+
 func (g *fakeGroup) TransferLeader(ctx context.Context, to keys.ReplicaID) error {
 	g.l.mu.Lock()
 	i := slices.IndexFunc(g.l.members, func(m raftgroup.Member) bool { return m.Replica == to })

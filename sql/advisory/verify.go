@@ -82,8 +82,7 @@ func (ls *Locks) scheduleIdleCheck() {
 }
 
 // CheckIdle verifies the locks regularly while the session waits for its client. So a client that holds a lock to be the leader of its group
-// learns of a loss even if it never writes. The check also lets a lock survive many fail-overs, because a new leaseholder restores only
-// the locks that were verified under its predecessor.
+// learns of a loss even if it never writes.
 func (ls *Locks) CheckIdle() {
 	if c := &ls.idle; c.timer != nil && c.due.Swap(false) {
 		ctx, cancel := context.WithTimeout(context.Background(), idleCheckInterval)

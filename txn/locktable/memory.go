@@ -197,12 +197,12 @@ func (t *Table) Expired(id kv.TxnID, now hlc.Timestamp) bool {
 }
 
 // ReleaseExpired releases all locks of a transaction whose gateway seems to be dead. The gateway may in fact be alive, and was promised
-// that the locks last until a certain time (Table.Guarantee). So ReleaseExpired does nothing before that time. A later commit must verify
+// that the locks last until a certain time (Table.Guarantee). So ReleaseExpired does nothing unless that time is before expiry. A later commit must verify
 // its locks, and then learns that they were released (Table.Verify).
-func (t *Table) ReleaseExpired(id kv.TxnID, now hlc.Timestamp) {
+func (t *Table) ReleaseExpired(id kv.TxnID, expiry, now hlc.Timestamp) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if x := t.mu.txns[id]; x != nil && x.guaranteed < now {
+	if x := t.mu.txns[id]; x != nil && x.guaranteed < expiry {
 		t.releaseGoneLocked(x, now)
 	}
 }

@@ -691,7 +691,7 @@ type Lock struct {
 	// Seqs lists the sequence number at which the transaction has taken each lock strength, weakest first. It is 0 for a strength that was
 	// not taken.
 	Seqs [kv.LockUpdate]uint32
-	// Since is at or after the start of the lease under which the key was locked.
+	// Since is at or after the start of the lease under which the key was locked. In the report of a gateway, it is the end of the lock's guarantee.
 	Since hlc.Timestamp
 }
 

@@ -61,6 +61,7 @@ func (p *Participant) ImportLocks(data []byte) {
 	}
 	p.importLocks(locks)
 	p.locks.Learn(memory, now)
+	p.announceLocks()
 }
 
 func encodeLocks(locks []locktable.Lock, m *locktable.Memory) []byte {

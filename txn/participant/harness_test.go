@@ -42,6 +42,8 @@ func (g *fakeGroup) Lease() raftgroup.Lease { return *g.lease.Load() }
 func (g *fakeGroup) SendNotices()           {}
 func (g *fakeGroup) Wake()                  {}
 
+func (g *fakeGroup) CheckTransfer(context.Context, keys.ReplicaID) error  { return nil }
+func (g *fakeGroup) EndLease(raftgroup.Term)                              {}
 func (g *fakeGroup) TransferLeader(context.Context, keys.ReplicaID) error { return nil }
 
 func (g *fakeGroup) setLease(l raftgroup.Lease) {

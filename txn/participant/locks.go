@@ -71,12 +71,19 @@ func (p *Participant) importLocks(locks []locktable.Lock) {
 //
 // The other replicas must learn of the release first. If that fails, the locks stay, and the waiting request tries again.
 func (p *Participant) releaseSilent(ctx context.Context, id kv.TxnID) {
-	now := p.r.Clock().Now()
-	if !p.locks.Expired(id, now) || !invariant.Mutated(invariant.ReviveLocks) && p.r.AnnounceLostLocks(ctx, now) != nil {
-		return
+	expiry := p.r.Clock().Now()
+	release := func() {
+		now := p.r.Clock().Now()
+		p.noteHeld(id, everything, now)
+		p.locks.ReleaseExpired(id, expiry, now)
 	}
-	p.noteHeld(id, everything, p.r.Clock().Now())
-	p.locks.ReleaseExpired(id, now)
+	switch {
+	case !p.locks.Expired(id, expiry):
+	case invariant.Mutated(invariant.ReviveLocks):
+		release()
+	case p.r.AnnounceLostLocks(ctx, expiry, release) == nil:
+		p.announceLocks()
+	}
 }
 
 // releaseEnded releases the locks of a transaction that is known to have ended, without waiting for its own request to release them. If the

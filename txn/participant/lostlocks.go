@@ -1,6 +1,7 @@
 package participant
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -16,7 +17,12 @@ import (
 // them. So the next leaseholder asks the gateways (Config.FindLocks), and grants no locks until they have answered. Otherwise,
 // waiting requests would get a lock before its holder commits, and the holder would have to fail.
 //
-// A missing answer does not affect correctness, because commits verify their locks anyway (locks.go).
+// A gateway that does not answer loses its locks, and its commits notice this (locks.go).
+//
+// A gateway also reports locks that it has lost long ago. Suppose that T locks k, is cut off and loses k to U, and that the leaseholder dies after U
+// has committed. Its successor must not give k back to T. So each replica knows when a lock was last lost in the range: at the start of a term, in a
+// merge, or when the leaseholder has logged a loss (replica.PreviousLease). A lock that was guaranteed beyond this time has lasted. After each such
+// event, the leaseholder also logs the locks that remain (announceLocks). These have lasted too, because a later loss would have voided the list.
 
 // lockSearch represents a new leaseholder's request to the gateways for the locks that were lost with the previous leaseholder. Locking
 // reads wait until it is over.
@@ -28,35 +34,57 @@ type lockSearch struct {
 func (s *lockSearch) end() { s.once.Do(func() { close(s.over) }) }
 
 // findLocks asks the gateways which locks their transactions had in this range, and adds the answers to the lock table. It is called when a
-// lease begins without the locks of the previous leaseholder. It does not wait for the answers.
-//
-// A gateway also reports locks that it has lost long ago, and that others have held since. So findLocks accepts only the locks that have
-// certainly lasted until the end of the previous lease.
-func (p *Participant) findLocks(previous replica.PreviousLease) {
+// lease begins without the locks of the previous leaseholder. It does not wait for the answers, but returns lockSearch.over, or nil.
+func (p *Participant) findLocks(previous replica.PreviousLease) <-chan struct{} {
 	d := p.r.Desc()
 	if p.cfg.FindLocks == nil || len(d.Replicas) < 2 || invariant.Mutated(invariant.ForgetLocks) {
-		return
+		return nil
 	}
 	s := &lockSearch{over: make(chan struct{})}
 	p.search.Store(s)
 	p.cfg.FindLocks(keys.Span{Start: d.Start, End: d.End}, func(found []locktable.Lock) {
 		if p.search.Load() == s {
 			lasted := lastedUntilEnd(previous)
-			p.importLocks(slices.DeleteFunc(found, func(l locktable.Lock) bool { return !lasted(&l) || p.checkAlive(&l.Txn) != nil }))
+			found = slices.DeleteFunc(found, func(l locktable.Lock) bool {
+				return !lasted(&l) || !p.r.ContainsKey(l.Key) || p.checkAlive(&l.Txn) != nil
+			})
+			p.importLocks(joinUpgrades(found))
 			p.search.CompareAndSwap(s, nil)
 			p.announceLocks()
 		}
 		s.end()
 	})
+	return s.over
+}
+
+// holding identifies the lock of one transaction on one key.
+type holding struct {
+	txn kv.TxnID
+	key string
+}
+
+// joinUpgrades returns one lock for each holding. A gateway reports two if a transaction has locked a key again with a greater strength.
+func joinUpgrades(reports []locktable.Lock) (locks []locktable.Lock) {
+	index := make(map[holding]int, len(reports))
+	for _, l := range reports {
+		h := holding{l.Txn.ID, string(l.Key)}
+		i, seen := index[h]
+		if !seen {
+			index[h], locks = len(locks), append(locks, l)
+			continue
+		}
+		first := &locks[i]
+		first.Strength, first.Since = max(first.Strength, l.Strength), min(first.Since, l.Since)
+		for s, seq := range l.Seqs {
+			first.Seqs[s] = cmp.Or(first.Seqs[s], seq)
+		}
+	}
+	return locks
 }
 
 // lastedUntilEnd returns a function that reports whether a lock of a gateway has lasted until the end of the previous lease. In the reports of
 // gateways, Lock.Since is the end of the lock's guarantee.
 func lastedUntilEnd(previous replica.PreviousLease) func(*locktable.Lock) bool {
-	type holding struct {
-		txn kv.TxnID
-		key string
-	}
 	list, _, _ := decodeLocks(previous.Held) // an absent or damaged list proves nothing
 	held := make(map[holding]*locktable.Lock, len(list))
 	for i := range list {
@@ -72,11 +100,12 @@ func lastedUntilEnd(previous replica.PreviousLease) func(*locktable.Lock) bool {
 	}
 }
 
-// announceLocks tells the other replicas which locks this lease has inherited, so that they also survive the next failover. It does not wait.
+// announceLocks tells the other replicas which locks this leaseholder has, so that they survive the next failover. It does not wait.
 // If the announcement fails, that failover only costs their holders a restart.
 func (p *Participant) announceLocks() {
 	if p.cfg.Spawn != nil && p.locks.Len() > 0 && len(p.r.Desc().Replicas) > 1 {
-		p.cfg.Spawn(func(ctx context.Context) { _ = p.r.AnnounceHeldLocks(ctx) })
+		list := func() []byte { return encodeLocks(p.locks.Export(everything), new(locktable.Memory)) }
+		p.cfg.Spawn(func(ctx context.Context) { _ = p.r.AnnounceHeldLocks(ctx, list) })
 	}
 }
 

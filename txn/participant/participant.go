@@ -132,20 +132,20 @@ func New(cfg Config, r *replica.Replica) *Participant {
 func (p *Participant) Locks() *locktable.Table { return p.locks }
 
 // LeaseStarted implements replica.LockKeeper.
-func (p *Participant) LeaseStarted(start hlc.Timestamp, previous replica.PreviousLease) {
+func (p *Participant) LeaseStarted(start hlc.Timestamp, previous replica.PreviousLease) <-chan struct{} {
 	p.locks.Open(start, previous.IntactSince)
 	p.r.Doubts().Reset(p.loadKept())
 	if previous.Handover == nil {
-		p.findLocks(previous)
-		return
+		return p.findLocks(previous)
 	}
 	locks, memory, err := decodeLocks(previous.Handover)
 	if err != nil {
-		return // the locks count as lost
+		return nil // the locks count as lost
 	}
 	p.importLocks(locks)
 	p.locks.Recall(memory)
 	p.announceLocks()
+	return nil
 }
 
 // LeaseEnded implements replica.LockKeeper.

@@ -151,7 +151,7 @@ func (n *Node) TempFile() (backfill.TempFile, error)                            
 func (n *Node) EvalContext() *expr.EvalContext                                   { return n.Eval }
 func (n *Node) UserID() catalog.ID                                               { return n.user }
 func (n *Node) SessionUserID() catalog.ID                                        { return n.user }
-func (n *Node) BeforeSeparateCommit() error                                      { return nil }
+func (n *Node) BeforeSeparateCommit() (hlc.Timestamp, error)                     { return 0, nil }
 func (n *Node) Alone() bool                                                      { return n.IsAlone }
 func (n *Node) RunAlone() bool                                                   { return true }
 func (n *Node) Fire(*catalog.Table, *catalog.Trigger, catalog.TriggerType) error { return nil }

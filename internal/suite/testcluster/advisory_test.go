@@ -9,6 +9,7 @@ import (
 
 	"github.com/spanlite/spanlite/internal/suite/soak"
 	"github.com/spanlite/spanlite/server"
+	"github.com/spanlite/spanlite/server/admin"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
@@ -110,6 +111,13 @@ func TestLockSurvivesFailover(t *testing.T) {
 	events := map[string]func(*testing.T, *cluster.Cluster){
 		"transfer": func(t *testing.T, c *cluster.Cluster) { moveAllLeases(t, c, 2) },
 		"split":    func(t *testing.T, c *cluster.Cluster) { splitBefore(t, c, "guard") },
+		"loss of another lock": func(t *testing.T, c *cluster.Cluster) {
+			exec(t, connect(t, c, 2), "SELECT pg_advisory_lock(2)")
+			c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3), cluster.HostName(gatewayNode)})
+			exec(t, connect(t, c, 1), "SELECT pg_advisory_xact_lock(2)")
+			c.Net.Heal()
+			time.Sleep(5 * time.Second)
+		},
 		"failover": func(t *testing.T, c *cluster.Cluster) {
 			c.Kill(3)
 			time.Sleep(5 * time.Second)
@@ -145,6 +153,31 @@ func TestLockSurvivesFailover(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestLockAfterRefusedTransfer takes a lock after a transfer of the lease has failed, and then kills the leaseholder. The next one must not
+// rely on the locks that were exported for the transfer.
+func TestLockAfterRefusedTransfer(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := withGatewayNode(t, cluster.Options{})
+		replicated(t, c, 2)
+		moveAllLeases(t, c, 3)
+		ranges, err := Ranges(t.Context(), c, 1)
+		require.NoError(t, err)
+		c.Net.Partition([]string{cluster.HostName(2)}, []string{cluster.HostName(1), cluster.HostName(3), cluster.HostName(gatewayNode)})
+		time.Sleep(5 * time.Second)
+		for _, r := range ranges {
+			require.Error(t, Admin(c, 3, func(a *admin.Client) error {
+				_, err := a.TransferLease(t.Context(), uint64(r.Range), 2)
+				return err
+			}))
+		}
+		c.Net.Heal()
+		time.Sleep(5 * time.Second)
+		exec(t, s, "SELECT pg_advisory_lock(1)")
+		c.Kill(3)
+		require.Equal(t, [][]string{{"f"}}, exec(t, connect(t, c, 1), "SELECT pg_try_advisory_lock(1)"))
+	})
 }
 
 // moveAllLeases gives the leases of all ranges to one node.

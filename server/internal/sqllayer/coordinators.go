@@ -45,6 +45,9 @@ func (co Coordinators) State(t *kv.TxnMeta, lock keys.Key) participant.Coordinat
 		}
 		return participant.CoordinatorEnded
 	}
+	if t.GatewayNode == 0 { // a request without a transaction
+		return participant.CoordinatorUnknown
+	}
 	if t.GatewayNode == c.Identity.Node {
 		l := co.Local()
 		if l == nil {

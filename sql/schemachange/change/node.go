@@ -222,8 +222,8 @@ type Client interface {
 	// Alone reports whether the statement is the only one in its transaction. It may then commit parts of its work separately.
 	Alone() bool
 	// BeforeSeparateCommit is called before the statement commits a part of its work. That part stays if the statement fails later.
-	// An error prevents the commit.
-	BeforeSeparateCommit() error
+	// It returns the last timestamp at which the part may commit, or 0 if there is no limit. An error prevents the commit.
+	BeforeSeparateCommit() (hlc.Timestamp, error)
 	// RunAlone is for statements that are not allowed in a transaction block. It reports whether the statement may run. If
 	// so, the transaction ends with the statement.
 	RunAlone() bool
@@ -290,8 +290,9 @@ func (e *Node) Close() {
 
 // Transact runs fn as a statement in a separate transaction and commits it. Without a session, fn must not bind expressions.
 func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) error {
-	coll, err := e.Run(ctx, func(ctx context.Context, coll *catalog.Collection) error {
-		if s != nil {
+	var deadline hlc.Timestamp
+	coll, err := e.run(ctx, &deadline, func(ctx context.Context, coll *catalog.Collection) (err error) {
+		if deadline = 0; s != nil {
 			own := s.Catalog()
 			coll.Path, coll.Locks.Waits = own.Path, own.Locks.Waits
 			SetLockTimeout(coll, own.Locks.Timeout)
@@ -314,9 +315,9 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 			return err
 		}
 		if coll.HasChanges() {
-			return s.BeforeSeparateCommit()
+			deadline, err = s.BeforeSeparateCommit()
 		}
-		return nil
+		return err
 	})
 	if coll == nil {
 		return err
@@ -344,7 +345,12 @@ func SetLockTimeout(coll *catalog.Collection, d time.Duration) {
 
 // Run runs fn in a new transaction and commits it. After a conflict it runs fn again. It returns the catalog that the last
 // attempt has used, or nil if there was none. The caller must release it, also after an error.
-func (e *Node) Run(ctx context.Context, fn func(ctx context.Context, coll *catalog.Collection) error) (coll *catalog.Collection, err error) {
+func (e *Node) Run(ctx context.Context, fn func(ctx context.Context, coll *catalog.Collection) error) (*catalog.Collection, error) {
+	return e.run(ctx, new(hlc.Timestamp), fn)
+}
+
+// run is Run with a deadline for the commit, which fn may set. 0 means no limit.
+func (e *Node) run(ctx context.Context, deadline *hlc.Timestamp, fn func(context.Context, *catalog.Collection) error) (coll *catalog.Collection, err error) {
 	returned := false
 	defer func() {
 		if !returned && coll != nil { // fn has panicked, and later schema changes would wait for its tables forever
@@ -360,17 +366,20 @@ func (e *Node) Run(ctx context.Context, fn func(ctx context.Context, coll *catal
 			return err
 		}
 		coll.CommitAfterDefinitions()
-		return e.lease(ctx, txn, coll)
+		return e.lease(ctx, txn, coll, *deadline)
 	})
 	returned = true
 	return coll, err
 }
 
-// lease ensures that a transaction commits only while the node holds its catalog lease.
-func (e *Node) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collection) error {
+// lease ensures that a transaction commits only while the node holds its catalog lease, and not after limit, unless that is 0.
+func (e *Node) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collection, limit hlc.Timestamp) error {
 	deadline, err := e.Config.Source.Await(ctx)
 	if err != nil {
 		return err
+	}
+	if deadline == 0 || limit != 0 && limit < deadline {
+		deadline = limit
 	}
 	txn.Control().SetWindow(0, deadline)
 	return coll.Check()

@@ -109,7 +109,7 @@ func (w *Worker) UserID() catalog.ID { return catalog.RoleRoot }
 
 func (w *Worker) SessionUserID() catalog.ID { return catalog.RoleRoot }
 
-func (w *Worker) BeforeSeparateCommit() error { return nil }
+func (w *Worker) BeforeSeparateCommit() (hlc.Timestamp, error) { return 0, nil }
 
 func (w *Worker) Alone() bool { return false }
 
