@@ -243,7 +243,8 @@ func TestDelegatedBackupsAndFeeds(t *testing.T) {
 	for i, c := range [][2]string{
 		{"REVOKE SELECT ON open FROM ops", "GRANT SELECT ON open TO ops"},
 		{"ALTER TABLE open ENABLE ROW LEVEL SECURITY", "ALTER TABLE open DISABLE ROW LEVEL SECURITY"},
-		{"REVOKE pg_create_changefeed FROM ops", "GRANT pg_create_changefeed TO ops"},
+		{"REVOKE pg_create_changefeed FROM ops", "GRANT pg_create_changefeed TO ops; ALTER ROLE ops SUPERUSER"},
+		{"ALTER ROLE ops NOSUPERUSER", "ALTER ROLE ops SUPERUSER"},
 	} {
 		feed := strings.Trim(ops.Line(expand("CREATE CHANGEFEED FOR TABLE open INTO 'HOOK/any'")), "[]")
 		require.Equal(t, "42501", sqlclient.Code(bare.Exec(ctx, "CANCEL JOB "+feed)))

@@ -57,9 +57,10 @@ type task struct {
 
 	// Sealed is true if Sink and AuthHeader are stored in encrypted form (secret.Keyring.Seal).
 	Sealed bool `json:"sealed,omitempty"`
-	// Role is the role that created the feed, and that must keep the privileges to read its tables. It is 0 if a superuser created the
-	// feed.
+	// Role is the role that created the feed, and that must keep the privileges to read its tables.
 	Role catalog.ID `json:"role,omitempty"`
+	// Superuser is true if Role was a superuser then. It must stay one, because nobody has permitted its sink.
+	Superuser bool `json:"superuser,omitempty"`
 }
 
 // convert encrypts or decrypts the two fields that can contain credentials, task.Sink and task.AuthHeader, by applying f to them. It does
@@ -82,10 +83,13 @@ func (t *task) checkPastRights(coll *catalog.Collection) error {
 
 // checkRights returns an error unless a catalog lets the role of the feed read all rows and columns of its tables.
 func (t *task) checkRights(coll *catalog.Collection) error {
-	if t.Role == 0 {
+	rights := coll.Rights()
+	if t.Superuser {
+		if coll.ByID(t.Role) == nil || !rights.IsSuperuser(t.Role) {
+			return sqlstate.New(sqlstate.InsufficientPrivilege, "the role of the change feed is not a superuser")
+		}
 		return nil
 	}
-	rights := coll.Rights()
 	if coll.ByID(t.Role) == nil || !rights.HasRightsOf(t.Role, catalog.RoleCreateChangefeed) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "the role of the change feed lacks the privileges of pg_create_changefeed")
 	}
@@ -135,9 +139,7 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog
 			t.Tables = append(t.Tables, n)
 		}
 	}
-	if !coll.Rights().IsSuperuser(role) {
-		t.Role = role
-	}
+	t.Role, t.Superuser = role, coll.Rights().IsSuperuser(role)
 	if err := t.checkRights(coll); err != nil {
 		return job.Spec{}, err
 	}
