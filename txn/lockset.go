@@ -62,7 +62,8 @@ func (s *lockSet) forget() {
 	})
 }
 
-func (s *lockSet) appendTo(held []HeldLock, info *Info, spans []keys.Span) []HeldLock {
+// within returns copies of the first heldLocksMax locks in spans. It is safe for concurrent use.
+func (s *lockSet) within(info *Info, spans []keys.Span) (held []HeldLock) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.keys {

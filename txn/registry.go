@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
@@ -159,16 +160,22 @@ const heldLocksMax = 10_000
 // gateway. A new leaseholder asks for these locks to rebuild the lock table that was lost with its predecessor. The result omits locks for
 // which the transaction remembers only a span, and not the individual keys.
 func (db *DB) LocksIn(spans []keys.Span) (held []HeldLock) {
+	var lists [][]HeldLock
 	for i := range db.registry.shards {
 		s := &db.registry.shards[i]
 		s.mu.Lock()
 		for _, r := range s.txns {
-			held = r.txn.locks.appendTo(held, &r.Info, spans)
+			lists = append(lists, r.txn.locks.within(&r.Info, spans))
 		}
 		for t, info := range s.delegates {
-			held = t.locks.appendTo(held, &info, spans)
+			lists = append(lists, t.locks.within(&info, spans))
 		}
 		s.mu.Unlock()
+	}
+	// Small transactions come first, so that a large one does not use up the limit.
+	slices.SortStableFunc(lists, func(a, b []HeldLock) int { return len(a) - len(b) })
+	for _, list := range lists {
+		held = append(held, list[:min(len(list), heldLocksMax-len(held))]...)
 	}
 	return held
 }

@@ -91,7 +91,7 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 }
 
 func (r *Replica) lockAdmin(ctx context.Context) error {
-	if restored := r.locksRestored.Load(); restored != nil { // a transfer, a split or a merge must pass on all row locks
+	if restored := r.rowLocks.restored.Load(); restored != nil { // a transfer, a split or a merge must pass on all row locks
 		select {
 		case <-*restored:
 		case <-ctx.Done():
@@ -495,8 +495,8 @@ func (r *Replica) AnnounceHeldLocks(ctx context.Context, list func() []byte) err
 // cannot have the lost locks.
 func (r *Replica) announce(ctx context.Context, kind commandKind, trigger func() []byte, after func()) error {
 	select {
-	case r.announcing <- struct{}{}:
-		defer func() { <-r.announcing }()
+	case r.rowLocks.announcing <- struct{}{}:
+		defer func() { <-r.rowLocks.announcing }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -591,7 +591,7 @@ func (r *Replica) LeaseChanged(l raftgroup.Lease) {
 		r.tsc.Store(cache)
 		r.grantor.Store(r.newGrantor(start, cache))
 		if restored := r.p.LeaseStarted(start, previous); restored != nil {
-			r.locksRestored.Store(&restored)
+			r.rowLocks.restored.Store(&restored)
 		}
 		r.leaseTerm.Store(uint64(l.Term))
 	}

@@ -80,10 +80,13 @@ type Replica struct {
 
 	// admin is a semaphore that admits one administrative operation at a time.
 	admin chan struct{}
-	// announcing is a semaphore for Replica.announce.
-	announcing chan struct{}
-	// locksRestored is the last channel that LockKeeper.LeaseStarted has returned.
-	locksRestored atomic.Pointer[<-chan struct{}]
+	// rowLocks orders the operations that pass on the row locks.
+	rowLocks struct {
+		// announcing is a semaphore for Replica.announce.
+		announcing chan struct{}
+		// restored is the last channel that LockKeeper.LeaseStarted has returned.
+		restored atomic.Pointer[<-chan struct{}]
+	}
 
 	mu struct {
 		sync.Mutex
@@ -136,7 +139,8 @@ func New(cfg Config) (*Replica, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	r := &Replica{cfg: cfg.withDefaults(), admin: make(chan struct{}, 1), announcing: make(chan struct{}, 1)}
+	r := &Replica{cfg: cfg.withDefaults(), admin: make(chan struct{}, 1)}
+	r.rowLocks.announcing = make(chan struct{}, 1)
 	r.tsc.Store(tscache.New(hlc.Max)) // until the first lease
 	r.mu.leaseChanged = make(chan struct{})
 	// Start the command ids at the present timestamp. They must differ from the ids that this replica used before a restart, possibly in

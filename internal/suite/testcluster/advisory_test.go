@@ -180,6 +180,23 @@ func TestLockAfterRefusedTransfer(t *testing.T) {
 	})
 }
 
+// TestSmallHoldersBesideLargeOne kills a leaseholder while a gateway has more locks than it reports. Its small transactions must keep theirs.
+func TestSmallHoldersBesideLargeOne(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, large := withGatewayNode(t, cluster.Options{})
+		exec(t, large, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 11000)")
+		replicated(t, c, 2)
+		moveAllLeases(t, c, 3)
+		time.Sleep(time.Second)
+		exec(t, large, "BEGIN; SELECT count(*) FROM (SELECT FROM t WHERE id > 20 FOR UPDATE)")
+		for id := 1; id <= 20; id++ {
+			exec(t, connect(t, c, gatewayNode), fmt.Sprintf("BEGIN; SELECT FROM t WHERE id = %d FOR UPDATE", id))
+		}
+		c.Kill(3)
+		require.Empty(t, exec(t, connect(t, c, 1), "SELECT id FROM t WHERE id <= 20 FOR UPDATE SKIP LOCKED"))
+	})
+}
+
 // moveAllLeases gives the leases of all ranges to one node.
 func moveAllLeases(t *testing.T, c *cluster.Cluster, to int) {
 	ranges, err := Ranges(t.Context(), c, 2)
