@@ -38,14 +38,23 @@ func upperIn(locale string) func(string) string {
 
 var foldTurkic = strings.NewReplacer("I", "ı", "İ", "i")
 
+// upperCherokee converts a small letter of Cherokee. Unicode folds this script to its capitals, but package cases swaps the two cases.
+func upperCherokee(r rune) rune {
+	if r >= 'Ꭰ' && unicode.Is(unicode.Cherokee, r) {
+		return unicode.ToUpper(r)
+	}
+	return r
+}
+
 func foldIn(locale string) func(string) string {
-	full := cases.Fold()
+	caser := cases.Fold()
+	full := func(s string) string { return strings.Map(upperCherokee, caser.String(s)) }
 	if locale == collate.UnicodeSimple {
 		simple := func(r rune) rune {
 			if r < utf8.RuneSelf {
 				return unicode.ToLower(r)
 			}
-			if folded := []rune(full.String(string(r))); len(folded) == 1 {
+			if folded := []rune(full(string(r))); len(folded) == 1 {
 				return folded[0]
 			}
 			if r == 'İ' { // only Turkic languages fold it to one character
@@ -56,9 +65,9 @@ func foldIn(locale string) func(string) string {
 		return func(s string) string { return strings.Map(simple, s) }
 	}
 	if base, _ := casingLanguage(locale).Base(); base.String() == "tr" || base.String() == "az" {
-		return func(s string) string { return full.String(foldTurkic.Replace(s)) }
+		return func(s string) string { return full(foldTurkic.Replace(s)) }
 	}
-	return full.String
+	return full
 }
 
 // numberWord matches a word of ICU that begins with a digit, after the character that precedes it.

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/xdg-go/stringprep"
+	"golang.org/x/text/unicode/norm"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
@@ -519,19 +520,27 @@ func isMD5(s string) bool {
 // scramIterations is PostgreSQL's default of scram_iterations.
 const scramIterations = 4096
 
+// normalizePassword applies SASLprep (RFC 4013) as libpq does. Unlike the RFC, libpq looks for prohibited characters before it normalizes
+// the text. It uses a password unchanged if it finds one, or if nothing is left.
+func normalizePassword(password string) string {
+	profile := stringprep.SASLprep
+	profile.Normalize = false
+	profile.Mappings = append([]stringprep.Mapping{{0x200B: {' '}, 0x1806: {}}}, profile.Mappings...)
+	if mapped, err := profile.Prepare(password); err == nil && mapped != "" {
+		return norm.NFKC.String(mapped)
+	}
+	return password
+}
+
 // scramVerifier returns a SCRAM-SHA-256 verifier for a password, in PostgreSQL's format (RFC 5803, RFC 7677). If the password is
 // already a verifier, it is returned unchanged.
 func scramVerifier(password string) (string, error) {
 	if isVerifier(password) {
 		return password, nil
 	}
-	// Clients normalize passwords in the same way. A password that cannot be normalized is used unchanged.
-	if prepared, err := stringprep.SASLprep.Prepare(password); err == nil {
-		password = prepared
-	}
 	var salt [16]byte
 	rand.Read(salt[:]) // never fails
-	salted, err := pbkdf2.Key(sha256.New, password, salt[:], scramIterations, sha256.Size)
+	salted, err := pbkdf2.Key(sha256.New, normalizePassword(password), salt[:], scramIterations, sha256.Size)
 	if err != nil {
 		return "", err
 	}

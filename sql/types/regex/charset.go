@@ -132,12 +132,12 @@ func (c class) has(r rune, a alphabet) bool {
 
 func isASCIIDigit(r rune) bool { return r >= '0' && r <= '9' }
 
-// isAlnum reports whether r is a letter, a digit or a combining mark. The C library also treats marks as letters.
+// isAlnum reports whether r is a letter or a digit for the GNU C library.
 func isAlnum(r rune) bool {
 	if r < utf8.RuneSelf {
 		return isASCIIDigit(r) || r|0x20 >= 'a' && r|0x20 <= 'z'
 	}
-	return unicode.IsLetter(r) || unicode.IsNumber(r) || unicode.IsMark(r)
+	return Alphabetic(r) || unicode.IsDigit(r)
 }
 
 func oneChar(r rune) charSet { return charSet{ranges: [][2]rune{{r, r}}} }

@@ -22,3 +22,5 @@ select c, string_agg(class, ' ' order by class) from unnest(array['=', '!', '൧
   where c collate pg_unicode_fast ~ ('[[:' || class || ':]]') group by c order by c;
 select regexp_replace('a൧=!' collate pg_unicode_fast, '\d|[[:punct:]]', '-', 'g'), regexp_replace('a൧=!', '\d', '-', 'g');
 select 'É' ilike 'é', 'É' ~* 'é', 'é' ~ '\w', upper('é'), datctype from pg_database where datname = current_database();
+select casefold(U&'\13A0\AB70\13F0\13F8' COLLATE pg_unicode_fast), casefold(U&'\13A0\AB70\13F0\13F8' COLLATE pg_c_utf8);
+select x, x collate pg_c_utf8 ~ '[[:alpha:]]' from unnest(array[u&'\00b2', u&'\0301', u&'\093e', u&'\2167', u&'\24b6']) x;
