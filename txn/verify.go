@@ -91,7 +91,7 @@ func (m *committer) verifyLocks(ctx context.Context, within *kv.RangeDescriptor,
 	}
 	old = joinSpans(old, lockSpansMax)
 	good, err := m.verifySpans(ctx, old)
-	if good == 0 && err == nil {
+	for attempt := 0; good == 0 && err == nil && attempt < verifyAttemptsMax; attempt++ {
 		if err = m.verifyEach(ctx); err == nil {
 			good, err = m.verifySpans(ctx, old)
 		}
@@ -119,6 +119,8 @@ const (
 	lockSpansMax = 16
 	// verifyBatchOps is the maximum number of locks in one batch when the locks must be verified one by one (verifyEach).
 	verifyBatchOps = 5000
+	// verifyAttemptsMax limits how often a verification starts again because another lease has begun while it ran.
+	verifyAttemptsMax = 10
 )
 
 // verifySpans asks the leaseholders whether the transaction still holds all its locks in spans. Locks can be lost when a range gets a new

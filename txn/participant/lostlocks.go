@@ -24,8 +24,8 @@ import (
 // merge, or when the leaseholder has logged a loss (replica.PreviousLease). A lock that was guaranteed beyond this time has lasted. After each such
 // event, the leaseholder also logs the locks that remain (announceLocks). These have lasted too, because a later loss would have voided the list.
 
-// lockSearch represents a new leaseholder's request to the gateways for the locks that were lost with the previous leaseholder. Locking
-// reads wait until it is over.
+// lockSearch represents a new leaseholder's request to the gateways for the locks that were lost with the previous leaseholder. Requests
+// that take or verify locks wait until it is over.
 type lockSearch struct {
 	over chan struct{}
 	once sync.Once
@@ -126,6 +126,16 @@ func (s *lockSearch) wait(ctx context.Context) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+}
+
+// usesLocks reports whether a batch takes locks, or verifies some.
+func usesLocks(b *kv.Batch) bool {
+	for i := range b.Ops {
+		if o := &b.Ops[i]; o.Lock != kv.LockNone || o.Kind == kv.OpVerifyLock || o.Kind == kv.OpEndTxn && len(o.End.Locks) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // locksRows reports whether a batch has a locking read.

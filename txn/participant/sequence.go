@@ -216,7 +216,7 @@ func (p *Participant) Sequence(req *replica.Request) (bool, error) {
 	st := stateOf(req)
 	st.begin(b)
 	st.pushTS = 0
-	if s := p.search.Load(); s != nil && locksRows(b) {
+	if s := p.search.Load(); s != nil && usesLocks(b) {
 		st.search = s
 		return false, nil
 	}

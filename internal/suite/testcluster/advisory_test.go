@@ -197,6 +197,43 @@ func TestSmallHoldersBesideLargeOne(t *testing.T) {
 	})
 }
 
+// TestLocksSurviveTransfers moves the leases without a pause, so that some move while a session verifies its lock.
+func TestLocksSurviveTransfers(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, _ := withGatewayNode(t, cluster.Options{})
+		replicated(t, c, 2)
+		var holders []*Session
+		for i := range 20 {
+			holders = append(holders, connect(t, c, gatewayNode))
+			exec(t, holders[i], fmt.Sprintf("SELECT pg_advisory_lock(%d)", i))
+			time.Sleep(50 * time.Millisecond)
+		}
+		for i := range 90 {
+			moveAllLeases(t, c, 1+i%3)
+		}
+		for i, s := range holders {
+			require.Equal(t, [][]string{{"t"}}, exec(t, s, fmt.Sprintf("SELECT pg_advisory_unlock(%d)", i)))
+		}
+	})
+}
+
+// TestCommitDuringLockSearch commits while the new leaseholder still waits for the report of a slow gateway.
+func TestCommitDuringLockSearch(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.New(t, cluster.Options{Nodes: 5, Config: func(node int, cfg *server.Config) { cfg.Gateway = node > 3 }})
+		s := connect(t, c, 4)
+		exec(t, s, "CREATE TABLE guard AS SELECT 1; CREATE TABLE t AS SELECT 0 AS n")
+		moveAllLeases(t, c, 2)
+		exec(t, s, "BEGIN; SELECT FROM guard FOR UPDATE; INSERT INTO t VALUES (1)")
+		time.Sleep(2 * time.Second)
+		moveAllLeases(t, c, 3)
+		time.Sleep(2 * time.Second)
+		c.Delay(5, 120*time.Millisecond)
+		c.Kill(3)
+		exec(t, s, "COMMIT")
+	})
+}
+
 // moveAllLeases gives the leases of all ranges to one node.
 func moveAllLeases(t *testing.T, c *cluster.Cluster, to int) {
 	ranges, err := Ranges(t.Context(), c, 2)
