@@ -290,3 +290,10 @@ func TestRestoreNamesWhatItLacks(t *testing.T) {
 	require.Regexp(t, `the old cluster had:\n  changefeed .*diary.*\n  schedule .*night\\x1bly.*\n  replication slot reader\n$`, out)
 	require.NotContains(t, out, "\x1b", "a name must not control the terminal")
 }
+
+func TestCheckClusterWithCertificate(t *testing.T) {
+	v := newVictim(t)
+	certificate := "&sslcert=" + filepath.Join(v.dir, "client.root.crt") + "&sslkey=" + filepath.Join(v.dir, "client.root.key")
+	out := succeed(t, nil, "check-cluster", v.url("root")+certificate, "--duration=2s", "--report="+filepath.Join(t.TempDir(), "report"))
+	require.Contains(t, out, "PASSED")
+}

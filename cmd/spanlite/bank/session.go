@@ -17,14 +17,17 @@ type Nodes []*pgx.ConnConfig
 
 // NodesOf returns the nodes of a configuration that lists several hosts, in their order.
 func NodesOf(cfg *pgx.ConnConfig) (nodes Nodes) {
-	// With sslmode=prefer, the list has each host twice: with TLS, and without.
-	for _, host := range append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...) {
-		if i := slices.IndexFunc(nodes, func(n *pgx.ConnConfig) bool { return n.Host == host.Host && n.Port == host.Port }); i >= 0 {
-			nodes[i].Fallbacks = append(nodes[i].Fallbacks, host)
-			continue
+	hostsOf := func(cfg *pgx.ConnConfig) []*pgconn.FallbackConfig {
+		return append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
+	}
+	for _, host := range hostsOf(cfg) {
+		if slices.ContainsFunc(nodes, func(n *pgx.ConnConfig) bool { return n.Host == host.Host && n.Port == host.Port }) {
+			continue // with sslmode=prefer, the list has each host twice: with TLS, and without
 		}
+		// A copy finds its client certificate only through its own TLS configurations.
 		node := cfg.Copy()
-		node.Host, node.Port, node.TLSConfig, node.Fallbacks = host.Host, host.Port, host.TLSConfig, nil
+		own := slices.DeleteFunc(hostsOf(node), func(h *pgconn.FallbackConfig) bool { return h.Host != host.Host || h.Port != host.Port })
+		node.Host, node.Port, node.TLSConfig, node.Fallbacks = host.Host, host.Port, own[0].TLSConfig, own[1:]
 		nodes = append(nodes, node)
 	}
 	return nodes
