@@ -288,7 +288,8 @@ func TestHealthNeedsAMajority(t *testing.T) {
 
 // TestRelapses makes a node sick in every other minute. It must get leases only after it has been well for longer.
 func TestRelapses(t *testing.T) {
-	testcluster.Simulate(t, func(t *testing.T) {
+	var progress atomic.Bool
+	testcluster.SimulateSeed(t, 1, &progress, func(t *testing.T) {
 		w := newWard(t, 1, 3, func(node int, cfg *server.Config) { cfg.Locality = fmt.Sprintf("rack=%d", node) })
 		s, err := testcluster.Connect(t.Context(), w.c, follower)
 		require.NoError(t, err)
@@ -303,6 +304,7 @@ func TestRelapses(t *testing.T) {
 			pause(t.Context(), time.Minute)
 			require.Empty(t, w.unhealthy())
 			require.Zero(t, w.leasesOn(leaseholder))
+			progress.Store(true)
 		}
 		pause(t.Context(), 3*time.Minute)
 		require.Empty(t, w.verdicts())

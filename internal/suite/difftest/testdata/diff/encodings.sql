@@ -1,8 +1,8 @@
 -- Each byte of each encoding, and each character that one of them could have.
 create function decoded(e name) returns text language plpgsql as $$ declare s text = ''; begin for b in 1..255 loop begin s = s || convert_from(set_byte('\x00', 0, b), e); exception when untranslatable_character then s = s || '<' || b || '>'; end; end loop; return s; end $$;
 create function encoded(e name) returns text language plpgsql as $$ declare s text = ''; c int; begin for c in select generate_series(128, 1800) union all select generate_series(3584, 3700) union all select generate_series(7680, 9700) loop begin s = s || c || convert_to(chr(c), e)::text; exception when untranslatable_character then null; end; end loop; return s; end $$;
--- @each first = 8 | 17 | 26
-select pg_encoding_to_char(e), md5(decoded(pg_encoding_to_char(e))), md5(encoded(pg_encoding_to_char(e))) from generate_series({first}, {first} + 8) e order by e;
+-- @each first = 8 | 11 | 14 | 17 | 20 | 23 | 26 | 29 | 32
+select pg_encoding_to_char(e), md5(decoded(pg_encoding_to_char(e))), md5(encoded(pg_encoding_to_char(e))) from generate_series({first}, {first} + 2) e order by e;
 select e, pg_encoding_to_char(e), pg_char_to_encoding(pg_encoding_to_char(e)) from generate_series(-1, 42) e order by e;
 -- @each name = iso-8859-1 | Windows_1251 | koi8 | alt | unicode | sql_ascii | mskanji | nosuch
 select pg_char_to_encoding('{name}');
