@@ -327,6 +327,9 @@ func (a *aggOp) groupSets(vecs []*types.Vec, b *types.Batch) error {
 		if a.spill != nil && a.spill.set >= 0 && no != a.spill.set {
 			continue
 		}
+		if err := a.r.Canceled(); err != nil { // with thousands of sets, one batch takes seconds
+			return err
+		}
 		if err := a.groupAndAccumulate(a.setVecs(vecs, no, b), b, no); err != nil {
 			return err
 		}
