@@ -520,7 +520,7 @@ func (b *block) prepareAttempt() (hlc.Timestamp, error) {
 		return 0, err
 	}
 	deadline, err := b.commitDeadline()
-	return txn.EarlierDeadline(expected, deadline), err
+	return hlc.EarlierDeadline(expected, deadline), err
 }
 
 // commitDeadline returns the last timestamp at which the node certainly has its catalog lease, and the session its advisory locks. The result is 0
@@ -531,7 +531,7 @@ func (b *block) commitDeadline() (hlc.Timestamp, error) {
 		return 0, err
 	}
 	locked, err := b.advisory.Verify(b.state.Ctx)
-	return txn.EarlierDeadline(leased, locked), err
+	return hlc.EarlierDeadline(leased, locked), err
 }
 
 // endLeased commits or prepares a transaction while the node has a catalog lease. After the lease ends, other nodes may change

@@ -51,14 +51,6 @@ func (t *Txn) VerifyLocks(ctx context.Context) (deadline hlc.Timestamp, err erro
 // guaranteeWaitMax limits how long VerifyLocks waits for a guarantee that has not expired yet.
 const guaranteeWaitMax = 5 * time.Second
 
-// EarlierDeadline returns the earlier of two deadlines for a commit. Zero means no limit.
-func EarlierDeadline(a, b hlc.Timestamp) hlc.Timestamp {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
-}
-
 // verifyLocks asks the leaseholders whether the transaction still holds its locks, which a failover can lose. Afterwards, the transaction
 // must commit before t.locks.validUntil.
 //

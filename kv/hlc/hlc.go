@@ -55,6 +55,14 @@ const Max = Timestamp(^uint64(0))
 // FromTime returns the first Timestamp of t's microsecond.
 func FromTime(t time.Time) Timestamp { return FromMicros(t.UnixMicro()) }
 
+// EarlierDeadline returns the earlier of two deadlines. Zero means no limit.
+func EarlierDeadline(a, b Timestamp) Timestamp {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
 // FromMicros returns the first Timestamp of a microsecond since 1970.
 func FromMicros(us int64) Timestamp { return Timestamp(us) << LogicalBits }
 

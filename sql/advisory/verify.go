@@ -37,7 +37,7 @@ func (ls *Locks) Verify(ctx context.Context) (deadline hlc.Timestamp, err error)
 		if err != nil {
 			return 0, err
 		}
-		deadline = txn.EarlierDeadline(deadline, until)
+		deadline = hlc.EarlierDeadline(deadline, until)
 	}
 	return deadline, nil
 }

@@ -290,9 +290,8 @@ func (e *Node) Close() {
 
 // Transact runs fn as a statement in a separate transaction and commits it. Without a session, fn must not bind expressions.
 func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) error {
-	var deadline hlc.Timestamp
-	coll, err := e.run(ctx, &deadline, func(ctx context.Context, coll *catalog.Collection) (err error) {
-		if deadline = 0; s != nil {
+	coll, err := e.run(ctx, func(ctx context.Context, coll *catalog.Collection) (deadline hlc.Timestamp, err error) {
+		if s != nil {
 			own := s.Catalog()
 			coll.Path, coll.Locks.Waits = own.Path, own.Locks.Waits
 			SetLockTimeout(coll, own.Locks.Timeout)
@@ -303,21 +302,18 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		defer changes.Close()
 		changes.Resolved = x.Attempt.named
 		if err := fn(x); err != nil {
-			return err
+			return 0, err
 		}
 		if s == nil {
-			return e.BeforeCommit(ctx, coll)
+			return 0, e.BeforeCommit(ctx, coll)
 		}
 		if err := x.CheckChanges(changes); err != nil {
-			return err
+			return 0, err
 		}
-		if err := e.BeforeCommit(ctx, coll); err != nil {
-			return err
+		if err := e.BeforeCommit(ctx, coll); err != nil || !coll.HasChanges() {
+			return 0, err
 		}
-		if coll.HasChanges() {
-			deadline, err = s.BeforeSeparateCommit()
-		}
-		return err
+		return s.BeforeSeparateCommit()
 	})
 	if coll == nil {
 		return err
@@ -346,11 +342,11 @@ func SetLockTimeout(coll *catalog.Collection, d time.Duration) {
 // Run runs fn in a new transaction and commits it. After a conflict it runs fn again. It returns the catalog that the last
 // attempt has used, or nil if there was none. The caller must release it, also after an error.
 func (e *Node) Run(ctx context.Context, fn func(ctx context.Context, coll *catalog.Collection) error) (*catalog.Collection, error) {
-	return e.run(ctx, new(hlc.Timestamp), fn)
+	return e.run(ctx, func(ctx context.Context, coll *catalog.Collection) (hlc.Timestamp, error) { return 0, fn(ctx, coll) })
 }
 
-// run is Run with a deadline for the commit, which fn may set. 0 means no limit.
-func (e *Node) run(ctx context.Context, deadline *hlc.Timestamp, fn func(context.Context, *catalog.Collection) error) (coll *catalog.Collection, err error) {
+// run is Run with a deadline for the commit, which fn returns. 0 means no limit.
+func (e *Node) run(ctx context.Context, fn func(context.Context, *catalog.Collection) (hlc.Timestamp, error)) (coll *catalog.Collection, err error) {
 	returned := false
 	defer func() {
 		if !returned && coll != nil { // fn has panicked, and later schema changes would wait for its tables forever
@@ -362,11 +358,12 @@ func (e *Node) run(ctx context.Context, deadline *hlc.Timestamp, fn func(context
 			coll.Release()
 		}
 		coll = catalog.NewCollection(e.Config.Source, e.Config.DB, txn)
-		if err := fn(ctx, coll); err != nil {
+		deadline, err := fn(ctx, coll)
+		if err != nil {
 			return err
 		}
 		coll.CommitAfterDefinitions()
-		return e.lease(ctx, txn, coll, *deadline)
+		return e.lease(ctx, txn, coll, deadline)
 	})
 	returned = true
 	return coll, err
@@ -378,10 +375,7 @@ func (e *Node) lease(ctx context.Context, txn catalog.Txn, coll *catalog.Collect
 	if err != nil {
 		return err
 	}
-	if deadline == 0 || limit != 0 && limit < deadline {
-		deadline = limit
-	}
-	txn.Control().SetWindow(0, deadline)
+	txn.Control().SetWindow(0, hlc.EarlierDeadline(deadline, limit))
 	return coll.Check()
 }
 
