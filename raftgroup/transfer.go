@@ -17,21 +17,12 @@ import (
 // ErrTransferFailed. This replica gives up its lease for the current term before the other replica may campaign.
 func (g *Group) TransferLeader(ctx context.Context, to ReplicaID) error {
 	var term uint64
-	started := make(chan error, 1)
-	ok := g.callOr(func() {
+	err := g.callAndWait(ctx, func() error {
 		term = g.term
-		started <- g.beginTransfer(to)
-	}, func() { started <- ErrStopped })
-	if !ok {
-		return ErrStopped
-	}
-	select {
-	case err := <-started:
-		if err != nil {
-			return err
-		}
-	case <-ctx.Done():
-		return context.Cause(ctx)
+		return g.beginTransfer(to)
+	})
+	if err != nil {
+		return err
 	}
 	timeout := time.NewTimer(2 * time.Duration(g.h.cfg.ElectionTicks) * g.h.cfg.TickInterval)
 	defer timeout.Stop()
@@ -57,32 +48,24 @@ func (g *Group) TransferLeader(ctx context.Context, to ReplicaID) error {
 
 // CheckTransfer returns the error with which TransferLeader would refuse to begin now, or nil.
 func (g *Group) CheckTransfer(ctx context.Context, to ReplicaID) error {
-	result := make(chan error, 1)
-	if !g.callOr(func() { result <- g.checkTransfer(to) }, func() { result <- ErrStopped }) {
-		return ErrStopped
-	}
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
+	return g.callAndWait(ctx, func() error { return g.checkTransfer(to) })
 }
 
 // EndLease ends the lease of the given term, if this replica still has it, and campaigns for a new one. The lease is over when EndLease returns.
 func (g *Group) EndLease(term Term) {
-	done := make(chan struct{})
-	end := func() {
+	_ = g.callAndWait(context.Background(), func() error { // a stopped group has no lease
 		if g.term == uint64(term) && g.transferTerm != g.term {
-			g.transferTerm, g.ticksInTransfer = g.term, 0
-			g.publish()
+			g.giveUpLease(g.term)
 			g.campaignAgain(g.term)
 		}
-		close(done)
-	}
-	if g.callOr(end, func() { close(done) }) {
-		<-done
-	}
+		return nil
+	})
+}
+
+// giveUpLease ends this leader's lease for the rest of its term.
+func (g *Group) giveUpLease(term uint64) {
+	g.transferTerm, g.ticksInTransfer = term, 0
+	g.publish()
 }
 
 func (g *Group) checkTransfer(to ReplicaID) error {
@@ -116,8 +99,7 @@ func (g *Group) beginTransfer(to ReplicaID) error {
 	}
 	// Give up the lease before Raft tells the target to campaign. That message carries a reading of this store's clock, which is then above
 	// all timestamps that this replica has served. The target starts its lease above that reading, so the two leases do not overlap.
-	g.transferTerm, g.ticksInTransfer = g.rn.BasicStatus().GetTerm(), 0
-	g.publish()
+	g.giveUpLease(g.rn.BasicStatus().GetTerm())
 	g.sendNotices()
 	g.rn.TransferLeader(uint64(to))
 	g.h.wake(g)

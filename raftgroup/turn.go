@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"context"
 	"runtime"
 
 	"github.com/spanlite/spanlite/raftgroup/logstore"
@@ -182,6 +183,20 @@ func (g *Group) call(f func()) bool { return g.callOr(f, nil) }
 // Use callOr rather than Group.call if somebody waits for f.
 func (g *Group) callOr(f, onDrop func()) bool {
 	return g.enqueue(func() { g.box.calls = append(g.box.calls, boxCall{f, onDrop}) })
+}
+
+// callAndWait runs f on the goroutine that processes the group, and returns its result, or ErrStopped. If ctx ends first, f may still run.
+func (g *Group) callAndWait(ctx context.Context, f func() error) error {
+	result := make(chan error, 1)
+	if !g.callOr(func() { result <- f() }, func() { result <- ErrStopped }) {
+		return ErrStopped
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }
 
 // drop discards the queued work of a group that has stopped or failed. For each queued function call, it runs the call's fallback (onDrop).
