@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -463,12 +464,21 @@ func (r *Replica) handOver(ctx context.Context, term raftgroup.Term) error {
 		return nil // a frozen range accepts no such command
 	}
 	locks := r.p.ExportLocks(everything)
-	if locks == nil {
-		return nil
+	piece := handoverPiece{total: len(locks)}
+	for piece.data = range slices.Chunk(locks, r.cfg.MaxCommandBytes/2) {
+		if err := r.logLocks(ctx, term, cmdHandover, piece.encode()); err != nil {
+			return err
+		}
+		piece.offset += len(piece.data)
 	}
+	return nil
+}
+
+// logLocks proposes a command about row locks, and waits until this replica has applied it.
+func (r *Replica) logLocks(ctx context.Context, term raftgroup.Term, kind commandKind, trigger []byte) error {
 	p := &pending{}
 	p.proposal.Owner = p
-	return r.run(ctx, p, &command{kind: cmdHandover, trigger: locks}, term, nil, nil)
+	return r.run(ctx, p, &command{kind: kind, trigger: trigger}, term, nil, nil)
 }
 
 // AnnounceLostLocks tells the other replicas that the leaseholder may take away locks whose guarantee ends before ts, and then calls release. Use
@@ -504,9 +514,7 @@ func (r *Replica) announce(ctx context.Context, kind commandKind, trigger func()
 	if !held {
 		return r.notLeaseholder(l)
 	}
-	p := &pending{}
-	p.proposal.Owner = p
-	if err := r.run(ctx, p, &command{kind: kind, trigger: trigger()}, l.Term, nil, nil); err != nil {
+	if err := r.logLocks(ctx, l.Term, kind, trigger()); err != nil {
 		return err
 	}
 	after()

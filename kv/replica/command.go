@@ -42,7 +42,8 @@ import (
 //	unfreeze   none
 //	threshold  GC threshold (8)
 //	checksum   id (8)
-//	handover   the locks of the leaseholder, for the next leaseholder
+//	handover   a piece of the leaseholder's locks, for the next leaseholder: offset (8),
+//	           length of all pieces (8), bytes
 //	lost locks the time up to which the leaseholder may have taken locks away (8)
 //	held locks the locks of the leaseholder after it has inherited or lost some
 //

@@ -309,11 +309,15 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 		}
 		return nil
 	case cmdHandover:
+		piece, err := decodeHandoverPiece(c.trigger)
+		if err != nil {
+			return err
+		}
 		if err := a.commit(); err != nil {
 			return err
 		}
 		a.r.mu.Lock()
-		a.r.mu.handover, a.r.mu.handoverTerm = append([]byte(nil), c.trigger...), c.term
+		a.r.mu.handover.add(c.term, piece)
 		a.r.mu.Unlock()
 		return nil
 	case cmdLostLocks:
@@ -323,7 +327,7 @@ func (a *applier) applyTrigger(e *raftgroup.Entry, c *command, p *pending) error
 		}
 		a.r.mu.Lock()
 		a.r.mu.intactSince = max(a.r.mu.intactSince, ts)
-		a.r.mu.handover, a.r.mu.held = nil, nil // they may list these locks
+		a.r.mu.handover, a.r.mu.held = lockHandover{}, nil // they may list these locks
 		a.r.mu.Unlock()
 		return a.commit()
 	case cmdHeldLocks:
@@ -438,7 +442,7 @@ func (a *applier) merge(c *command, p *pending) error {
 	// lock from before the merge may have been lost.
 	now := r.cfg.Clock.Now()
 	r.mu.Lock()
-	r.mu.intactSince, r.mu.intactBefore, r.mu.handover, r.mu.held = now, now, nil, nil
+	r.mu.intactSince, r.mu.intactBefore, r.mu.handover, r.mu.held = now, now, lockHandover{}, nil
 	r.mu.Unlock()
 	var locks []byte
 	if p != nil {
@@ -559,7 +563,7 @@ func (r *Replica) Seed(h *Handover) {
 		r.mu.intactSince = h.IntactSince
 	}
 	if h.Locks != nil {
-		r.mu.handover, r.mu.handoverTerm = h.Locks, raftgroup.InitialTerm // only for the first leaseholder
+		r.mu.handover.add(raftgroup.InitialTerm, handoverPiece{total: len(h.Locks), data: h.Locks}) // only for the first leaseholder
 	}
 }
 
@@ -608,12 +612,10 @@ func (r *Replica) takePreviousLeaseLocked(term raftgroup.Term) PreviousLease {
 	if last == term {
 		last, previous.IntactSince = r.mu.lastTerm, r.mu.intactBefore
 	}
-	if r.mu.handoverTerm == last {
-		previous.Handover = r.mu.handover
-	}
+	previous.Handover = r.mu.handover.locksOf(last)
 	if r.mu.heldTerm == last {
 		previous.Held = r.mu.held
 	}
-	r.mu.handover, r.mu.held = nil, nil
+	r.mu.handover, r.mu.held = lockHandover{}, nil
 	return previous
 }

@@ -95,11 +95,8 @@ type Replica struct {
 		// leaseChanged is a channel on which requests wait for a change of the lease. wakeLeaseWaiters closes and replaces it.
 		leaseChanged chan struct{}
 		destroyed    bool
-		// handover holds the encoded row locks that a leaseholder has passed on through the Raft log. handoverTerm is that leaseholder's
-		// Raft term. Only the very next leaseholder may use the locks. For any later one they are out of date, because locks may have been
-		// granted or released since. Raft terms without log entries do not matter here, because they had no leaseholder.
-		handover     []byte
-		handoverTerm raftgroup.Term
+		// handover holds the row locks that a leaseholder has passed on through the Raft log.
+		handover lockHandover
 		// intactSince is the time after which no row lock was lost, as far as this replica knows. It is the time at which the replica has first
 		// seen the present Raft term. A merge, a Raft snapshot and AnnounceLostLocks raise it. intactBefore is its last value in lastTerm, the
 		// previous term that had entries.
@@ -175,7 +172,7 @@ func (r *Replica) install(d *kv.RangeDescriptor, members []raftgroup.Member, s s
 	r.mu.Lock()
 	r.mu.state, r.mu.members = s, members
 	r.mu.intactSince = r.cfg.Clock.Now()
-	r.mu.intactBefore, r.mu.handover, r.mu.held = r.mu.intactSince, nil, nil
+	r.mu.intactBefore, r.mu.handover, r.mu.held = r.mu.intactSince, lockHandover{}, nil
 	r.mu.Unlock()
 	r.gcThreshold.Store(uint64(s.gcThreshold))
 	r.intents.Store(s.stats.Intents)

@@ -197,6 +197,20 @@ func TestSmallHoldersBesideLargeOne(t *testing.T) {
 	})
 }
 
+// TestTransferOfManyLocks moves a lease whose row locks do not fit into one Raft command.
+func TestTransferOfManyLocks(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, holder := withGatewayNode(t, cluster.Options{})
+		exec(t, holder, "CREATE TABLE t (id text PRIMARY KEY); INSERT INTO t SELECT lpad(i::text, 2000, '0') FROM generate_series(1, 13000) i")
+		replicated(t, c, 2)
+		moveAllLeases(t, c, 3)
+		exec(t, holder, "BEGIN; SELECT count(*) FROM (SELECT FROM t FOR UPDATE)")
+		moveAllLeases(t, c, 2)
+		require.Equal(t, [][]string{{"0"}}, exec(t, connect(t, c, 1), "SELECT count(*) FROM (SELECT FROM t FOR UPDATE SKIP LOCKED)"))
+		exec(t, holder, "COMMIT")
+	})
+}
+
 // TestLocksSurviveTransfers moves the leases without a pause, so that some move while a session verifies its lock.
 func TestLocksSurviveTransfers(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
