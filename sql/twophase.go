@@ -11,6 +11,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
 	"github.com/spanlite/spanlite/sql/observe"
+	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/settings"
@@ -235,9 +236,6 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "prepared transaction belongs to another database").
 			WithHint("Connect to the database where the transaction was prepared to finish it.")
 	}
-	if _, err := b.advisory.Verify(b.state.Ctx); err != nil { // an advisory lock may elect the session that decides
-		return err
-	}
 	ctx := context.WithValue(b.state.Ctx, lease.WritesKey{}, commit) // the node may not know yet that its cluster was replaced
 	if commit && row.Changes {
 		if err := b.srv.cfg.Schema.ExpectPrepared(b.state.Ctx, row); err != nil {
@@ -248,7 +246,7 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		defer cancel()
 	}
 	defer b.state.NoteWrite()
-	if err := b.state.Node.DB.FinishPrepared(ctx, rec, commit); err != nil {
+	if err := b.decidePrepared(ctx, rec, commit); err != nil {
 		if _, decided := errors.AsType[*kv.TxnAbortedError](err); decided {
 			return unknown // another session has decided the transaction in the opposite way
 		}
@@ -264,6 +262,21 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 		b.recorder.FinishedPrepared(gid, commit)
 	}
 	return b.srv.forgetGID(b.state.Ctx, row)
+}
+
+// decidePrepared commits or aborts a prepared transaction while the session certainly has its advisory locks. Such a lock may elect the one
+// session that decides.
+func (b *block) decidePrepared(ctx context.Context, rec *kv.TxnRecord, commit bool) error {
+	for attempt := 0; ; attempt++ {
+		deadline, err := b.advisory.Verify(ctx)
+		if err != nil {
+			return err
+		}
+		err = b.state.Node.DB.FinishPrepared(ctx, rec, commit, deadline)
+		if !kv.IsLate(err) || attempt == query.RetriesMax {
+			return err
+		}
+	}
 }
 
 // forgetGID deletes the catalog row p, because its transaction was decided or could not be prepared.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -175,7 +176,9 @@ func (db *DB) preparedRecord(ctx context.Context, id kv.TxnID, anchor keys.Key) 
 }
 
 // FinishPrepared commits or aborts a prepared transaction. It can be called on any node. The effects are visible when it returns.
-func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool) error {
+//
+// If deadline is not zero, a decision that arrives after it leaves the transaction prepared, and returns an error for which kv.IsLate is true.
+func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool, deadline hlc.Timestamp) error {
 	j := cleanup{meta: rec.Txn, status: kv.TxnAborted, intents: rec.Intents, record: true}
 	if commit {
 		j.status = kv.TxnCommitted
@@ -196,7 +199,7 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	}
 	for attempt := 0; ; attempt++ {
 		meta := j.meta // a copy, because the reply may change its timestamp
-		end := kv.EndTxn{Commit: commit, Intents: rec.Intents, ReadsComplete: true}
+		end := kv.EndTxn{Commit: commit, Intents: rec.Intents, ReadsComplete: true, Deadline: deadline}
 		b := kv.Batch{
 			Txn: &meta, GatewayNode: db.cfg.Node,
 			Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},

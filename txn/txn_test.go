@@ -1115,7 +1115,7 @@ func TestDeadline(t *testing.T) {
 	}
 }
 
-// TestPrepareDeadline is like TestDeadline, but for PREPARE TRANSACTION.
+// TestPrepareDeadline is like TestDeadline, but for PREPARE TRANSACTION and the later decision.
 func TestPrepareDeadline(t *testing.T) {
 	ctx := context.Background()
 	for _, o := range []txn.Options{snapshot, serializable} {
@@ -1137,7 +1137,10 @@ func TestPrepareDeadline(t *testing.T) {
 		require.NoError(t, tx.Prepare(ctx, nil, publish))
 		b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpQueryTxn, Key: anchor, PushTxn: &kv.TxnMeta{ID: tx.ID(), Anchor: anchor}}}}
 		require.NoError(t, c.db.Send(ctx, &b))
-		require.NoError(t, c.db.FinishPrepared(ctx, b.Ops[0].Record, true))
+		for _, commit := range []bool{true, false} {
+			require.True(t, kv.IsLate(c.db.FinishPrepared(ctx, b.Ops[0].Record, commit, c.db.Now())))
+		}
+		require.NoError(t, c.db.FinishPrepared(ctx, b.Ops[0].Record, true, c.db.Now().Add(time.Minute)))
 		tx.Close()
 		require.Equal(t, "a=1 x=2 ", c.now("a", "z"))
 	}
@@ -1246,7 +1249,7 @@ func TestCommitBesidePrepared(t *testing.T) {
 			}
 			b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpQueryTxn, Key: anchor, PushTxn: &kv.TxnMeta{ID: prepared.ID(), Anchor: anchor}}}}
 			require.NoError(t, c.db.Send(ctx, &b))
-			require.NoError(t, c.db.FinishPrepared(ctx, b.Ops[0].Record, true))
+			require.NoError(t, c.db.FinishPrepared(ctx, b.Ops[0].Record, true, 0))
 			prepared.Close()
 			require.Equal(t, "a0=2 a1=2 a2=2 b=1 x=1 ", c.now("a", "z"))
 		}

@@ -96,6 +96,12 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 	if err != nil {
 		return err
 	}
+	if rec != nil && rec.Status == kv.TxnPrepared && !end.Prepare {
+		// An abort has no timestamp, and a SERIALIZABLE transaction commits at an old one. So the deadline limits the time of the decision.
+		if err := checkDeadline(end, e.req.Now); err != nil {
+			return err
+		}
+	}
 	if !end.Commit {
 		return e.abort(o, rec)
 	}
