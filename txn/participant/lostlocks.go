@@ -25,7 +25,7 @@ import (
 // event, the leaseholder also logs the locks that remain (announceLocks). These have lasted too, because a later loss would have voided the list.
 
 // lockSearch represents a new leaseholder's request to the gateways for the locks that were lost with the previous leaseholder. Requests
-// that take or verify locks wait until it is over.
+// that depend on the locks wait until it is over (usesLocks).
 type lockSearch struct {
 	over chan struct{}
 	once sync.Once
@@ -128,10 +128,13 @@ func (s *lockSearch) wait(ctx context.Context) error {
 	}
 }
 
-// usesLocks reports whether a batch takes locks, or verifies some.
+// usesLocks reports whether a batch must wait for a search. That is so if it takes or verifies locks, or writes a row that may be locked.
+// A release waits too, because the gateway may have reported the lock already. The end of the search would then bring the lock back.
 func usesLocks(b *kv.Batch) bool {
 	for i := range b.Ops {
-		if o := &b.Ops[i]; o.Lock != kv.LockNone || o.Kind == kv.OpVerifyLock || o.Kind == kv.OpEndTxn && len(o.End.Locks) > 0 {
+		switch o := &b.Ops[i]; {
+		case o.Lock != kv.LockNone, o.Kind == kv.OpVerifyLock, o.Kind == kv.OpUnlock, o.Kind.RowUse() == kv.WritesRow,
+			o.Kind == kv.OpEndTxn && len(o.End.Locks) > 0:
 			return true
 		}
 	}

@@ -248,6 +248,39 @@ func TestCommitDuringLockSearch(t *testing.T) {
 	})
 }
 
+// TestRequestsDuringLockSearch sends requests to a new leaseholder that has the report of one gateway, and still waits for that of a slow one.
+func TestRequestsDuringLockSearch(t *testing.T) {
+	for name, test := range map[string]func(t *testing.T, holder, other *Session, failOver func()){
+		"unlock": func(t *testing.T, holder, other *Session, failOver func()) {
+			exec(t, holder, "SELECT pg_advisory_lock(1), pg_advisory_lock(2), pg_advisory_lock(3)")
+			failOver()
+			exec(t, holder, "SELECT pg_advisory_unlock(1), pg_advisory_unlock(2)") // the first call waits for the new lease
+			require.Equal(t, [][]string{{"t", "t", "f"}}, exec(t, other, "SELECT pg_try_advisory_lock(1), pg_try_advisory_lock(2), pg_try_advisory_lock(3)"))
+		},
+		"insert": func(t *testing.T, holder, other *Session, failOver func()) {
+			exec(t, holder, "BEGIN; INSERT INTO t VALUES (1)")
+			exec(t, other, "SET lock_timeout = '1s'")
+			failOver()
+			_, err := other.Exec(t.Context(), "INSERT INTO t VALUES (1)")
+			require.Equal(t, "55P03", SQLState(err), "%v", err)
+			exec(t, holder, "COMMIT")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c := cluster.New(t, cluster.Options{Nodes: 5, Config: func(node int, cfg *server.Config) { cfg.Gateway = node > 3 }})
+				holder, other := connect(t, c, 4), connect(t, c, 4)
+				exec(t, holder, "CREATE TABLE t (id int PRIMARY KEY)")
+				moveAllLeases(t, c, 3)
+				test(t, holder, other, func() {
+					c.Delay(5, 120*time.Millisecond)
+					c.Kill(3)
+				})
+			})
+		})
+	}
+}
+
 // moveAllLeases gives the leases of all ranges to one node.
 func moveAllLeases(t *testing.T, c *cluster.Cluster, to int) {
 	ranges, err := Ranges(t.Context(), c, 2)
