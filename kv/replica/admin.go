@@ -64,6 +64,15 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 			r.release(guard)
 			continue
 		}
+		if restored := r.runningLockSearch(); restored != nil { // the lease has begun after lockAdmin
+			r.release(guard)
+			select {
+			case <-restored:
+				continue
+			case <-ctx.Done():
+				return nil, context.Cause(ctx)
+			}
+		}
 		d := r.desc.Load()
 		if expect != 0 && d.Generation != expect {
 			r.release(guard)
@@ -91,10 +100,24 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 	}
 }
 
+// runningLockSearch returns a channel that is closed when the lease has got the row locks of its predecessor. It returns nil if there is no need to wait.
+func (r *Replica) runningLockSearch() <-chan struct{} {
+	restored := r.rowLocks.restored.Load()
+	if restored == nil {
+		return nil
+	}
+	select {
+	case <-*restored:
+		return nil
+	default:
+		return *restored
+	}
+}
+
 func (r *Replica) lockAdmin(ctx context.Context) error {
-	if restored := r.rowLocks.restored.Load(); restored != nil { // a transfer, a split or a merge must pass on all row locks
+	if restored := r.runningLockSearch(); restored != nil { // a transfer, a split or a merge must pass on all row locks
 		select {
-		case <-*restored:
+		case <-restored:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
