@@ -260,3 +260,22 @@ func TestDelegatedBackupsAndFeeds(t *testing.T) {
 		require.False(t, h.has("hidden"), c[0])
 	}
 }
+
+// TestFeedOfNewSuperuser starts a feed at a time before its superuser existed. The feed must send that history, and still stop at a demotion.
+func TestFeedOfNewSuperuser(t *testing.T) {
+	ctx, h, n := t.Context(), newHook(t), startNode(t, inMemory())
+	root := sqlclient.Connect(t, ctx, n)
+	root.Must(ctx, "CREATE TABLE t (a text PRIMARY KEY)")
+	create := "CREATE CHANGEFEED FOR TABLE t INTO '" + h.url + "'"
+	old := strings.Trim(root.Line(create+" WITH initial_scan = 'only'"), "[]")
+	root.Await("SELECT high_water IS NOT NULL FROM spanlite_jobs WHERE job = "+old, "[t]")
+	cursor := strings.Trim(root.Line("SELECT high_water::text FROM spanlite_jobs WHERE job = "+old), "[]")
+	for _, text := range []string{"INSERT INTO t VALUES ('before')", "CREATE USER heir", "INSERT INTO t VALUES ('between')", "ALTER ROLE heir SUPERUSER"} {
+		root.Must(ctx, text)
+	}
+	feed := strings.Trim(sqlclient.ConnectAsRole(t, n, "heir").Line(create+" WITH cursor = '"+cursor+"'"), "[]")
+	root.Must(ctx, "ALTER ROLE heir NOSUPERUSER; INSERT INTO t VALUES ('hidden')")
+	root.Await("SELECT status FROM spanlite_jobs WHERE job = "+feed, "[failed]")
+	require.True(t, h.has("before") && h.has("between"))
+	require.False(t, h.has("hidden"))
+}

@@ -93,7 +93,7 @@ func (f *feed) run(stream *logical.Stream, scan bool) error {
 		return err
 	}
 	f.topics = topicsOf(stream.Catalog(), f.task.Tables)
-	if err := cmp.Or(checkExist(f.topics), job.Permanent(f.task.checkPastRights(stream.Catalog()))); err != nil {
+	if err := cmp.Or(checkExist(f.topics), job.Permanent(f.task.checkPastRights(stream.Catalog(), start))); err != nil {
 		return err
 	}
 	if scan {
@@ -151,10 +151,10 @@ func (f *feed) watches(coll *catalog.Collection, t *catalog.Table) bool {
 	return false
 }
 
-// viewOf looks up the watched tables in the given version of the catalog. It compares them with their state at the start of the time
+// viewOf looks up the watched tables in the version of the catalog at ts. It compares them with their state at the start of the time
 // interval that the feed is reading (f.topics).
-func (f *feed) viewOf(coll *catalog.Collection) view {
-	v := view{coll: coll, topics: topicsOf(coll, f.task.Tables), denied: job.Permanent(f.task.checkPastRights(coll))}
+func (f *feed) viewOf(coll *catalog.Collection, ts hlc.Timestamp) view {
+	v := view{coll: coll, topics: topicsOf(coll, f.task.Tables), denied: job.Permanent(f.task.checkPastRights(coll, ts))}
 	for i, t := range f.topics {
 		v.differences = append(v.differences, t.differenceTo(v.topics[i]))
 	}
@@ -167,7 +167,7 @@ func (f *feed) viewOf(coll *catalog.Collection) view {
 //   - The schema change alters the rows of a watched table. endWindow then sends these rows.
 //   - The feed's role has lost a privilege. endWindow then stops the feed.
 func (f *feed) endsWindow(coll *catalog.Collection) bool {
-	v := f.viewOf(coll)
+	v := f.viewOf(coll, hlc.Max) // the time is unknown, and an extra end of a window does no harm
 	return v.denied != nil || slices.ContainsFunc(v.differences, func(d difference) bool { return !d.empty() })
 }
 
@@ -175,7 +175,7 @@ func (f *feed) endsWindow(coll *catalog.Collection) bool {
 func (f *feed) Begin(ts hlc.Timestamp, coll *catalog.Collection) error {
 	f.ts = ts
 	if coll != f.view.coll {
-		f.view = f.viewOf(coll)
+		f.view = f.viewOf(coll, ts)
 	}
 	return nil
 }
@@ -268,7 +268,7 @@ func (f *feed) send(t *topic, leaf *catalog.Table, ts hlc.Timestamp, old, new ty
 // table was dropped or a privilege was lost.
 func (f *feed) endWindow(coll *catalog.Collection, ts hlc.Timestamp) error {
 	if coll != f.view.coll {
-		f.view = f.viewOf(coll)
+		f.view = f.viewOf(coll, ts)
 	}
 	if end := cmp.Or(checkExist(f.view.topics), f.view.denied); end != nil {
 		// A table was dropped or a privilege was lost at ts, so the feed ends. Record that it is complete up to just before ts.

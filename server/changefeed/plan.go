@@ -59,8 +59,9 @@ type task struct {
 	Sealed bool `json:"sealed,omitempty"`
 	// Role is the role that created the feed, and that must keep the privileges to read its tables.
 	Role catalog.ID `json:"role,omitempty"`
-	// Superuser is true if Role was a superuser then. It must stay one, because nobody has permitted its sink.
-	Superuser bool `json:"superuser,omitempty"`
+	// SuperuserSince is the time of the feed's creation if Role was a superuser then, and otherwise 0. The role must stay one, because nobody has
+	// permitted its sink. It may read the earlier history without having had any rights, as with AS OF SYSTEM TIME.
+	SuperuserSince hlc.Timestamp `json:"superuser_since,omitempty"`
 }
 
 // convert encrypts or decrypts the two fields that can contain credentials, task.Sink and task.AuthHeader, by applying f to them. It does
@@ -75,16 +76,19 @@ func (t *task) convert(ctx context.Context, f func(context.Context, secret.Purpo
 	return err
 }
 
-// checkPastRights returns an error unless the feed's role was allowed to read its tables at an earlier time. The argument is the catalog as
+// checkPastRights returns an error unless the feed's role was allowed to read its tables at the earlier time ts. coll is the catalog as
 // of that time. Unlike checkRights, it applies the privileges that the role had then, and not its present ones.
-func (t *task) checkPastRights(coll *catalog.Collection) error {
+func (t *task) checkPastRights(coll *catalog.Collection, ts hlc.Timestamp) error {
+	if ts < t.SuperuserSince {
+		return nil
+	}
 	return t.checkRights(coll.WithPastRights())
 }
 
 // checkRights returns an error unless a catalog lets the role of the feed read all rows and columns of its tables.
 func (t *task) checkRights(coll *catalog.Collection) error {
 	rights := coll.Rights()
-	if t.Superuser {
+	if t.SuperuserSince != 0 {
 		if coll.ByID(t.Role) == nil || !rights.IsSuperuser(t.Role) {
 			return sqlstate.New(sqlstate.InsufficientPrivilege, "the role of the change feed is not a superuser")
 		}
@@ -129,7 +133,7 @@ const (
 
 // Plan implements utility.Changefeeds.
 func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog.ID, st *ast.CreateChangefeed, tables []*catalog.Table, timeOf func(ast.Expr) (hlc.Timestamp, error)) (job.Spec, error) {
-	t := &task{Database: coll.Path.Database, Sink: st.Sink, Start: f.DB.Now()}
+	t := &task{Database: coll.Path.Database, Sink: st.Sink, Start: f.DB.Now(), Role: role}
 	for _, table := range tables {
 		if !table.InRanges() {
 			return job.Spec{}, sqlstate.New(sqlstate.WrongObjectType, "a change feed cannot watch the temporary table %q", table.Name)
@@ -139,7 +143,9 @@ func (f *Feeds) Plan(ctx context.Context, coll *catalog.Collection, role catalog
 			t.Tables = append(t.Tables, n)
 		}
 	}
-	t.Role, t.Superuser = role, coll.Rights().IsSuperuser(role)
+	if coll.Rights().IsSuperuser(role) {
+		t.SuperuserSince = t.Start
+	}
 	if err := t.checkRights(coll); err != nil {
 		return job.Spec{}, err
 	}
@@ -194,7 +200,14 @@ func (f *Feeds) checkStart(ctx context.Context, t *task) error {
 				WithHint("The transaction that creates the table must commit first, and a cursor must be later.")
 		}
 	}
-	return t.checkPastRights(stream.Catalog())
+	if t.Start < t.SuperuserSince {
+		// The feed checks each version of the catalog only once. So the version that is valid before and after SuperuserSince must pass.
+		stream = f.stream(probe, t.SuperuserSince)
+		if _, err := stream.Read(ctx, t.SuperuserSince, logical.Discard); err != nil {
+			return err
+		}
+	}
+	return t.checkPastRights(stream.Catalog(), stream.Resolved())
 }
 
 // Redact returns a copy of a valid CREATE CHANGEFEED statement in which credentials and certificates are hidden.
