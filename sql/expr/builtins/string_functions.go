@@ -217,14 +217,19 @@ func stringFunctions() []*expr.Function {
 			if err != nil {
 				return null, err
 			}
-			return normalize(ec, form, a.Str())
+			s, err := normalize(ec, form, a.Str())
+			return str(s), err
 		}), str("NFC")),
-		defaults(fn2("is_normalized", boolean, text, text, func(_ *ctx, a, b datum) (datum, error) {
+		defaults(fn2("is_normalized", boolean, text, text, func(ec *ctx, a, b datum) (datum, error) {
 			form, err := normalForm(b.Str())
 			if err != nil {
 				return null, err
 			}
-			return types.NewBool(form.IsNormalString(a.Str())), nil
+			if form.QuickSpanString(a.Str()) == len(a.Str()) {
+				return types.NewBool(true), nil
+			}
+			s, err := normalize(ec, form, a.Str())
+			return types.NewBool(s == a.Str()), err
 		}), str("NFC")),
 		fn2("get_byte", int4, bytea, int4, func(_ *ctx, a, b datum) (datum, error) {
 			if b.Int() < 0 || b.Int() >= int64(len(a.Bytes())) {

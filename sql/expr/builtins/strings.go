@@ -2,6 +2,7 @@ package builtins
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/binary"
 	"encoding/hex"
@@ -14,6 +15,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/spanlite/spanlite/sql/types/normalform"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
@@ -479,23 +481,9 @@ func normalForm(form string) (norm.Form, error) {
 	return 0, errArgument("invalid normalization form: %s", form)
 }
 
-// normalize converts a text to a normal form of Unicode, which can be eleven times as long.
-func normalize(ec *ctx, form norm.Form, s string) (datum, error) {
-	if len(s) <= pieceBytes {
-		return str(form.String(s)), nil
-	}
-	var out []byte
-	var it norm.Iter
-	for it.InitString(form, s); !it.Done(); {
-		before := len(out)
-		if out = append(out, it.Next()...); len(out)/pieceBytes == before/pieceBytes {
-			continue
-		}
-		if err := checkSize(ec, int64(len(out))); err != nil {
-			return null, err
-		}
-	}
-	return types.NewBytes(out), nil
+// normalize converts a text to a normal form of Unicode.
+func normalize(ec *ctx, form norm.Form, s string) (string, error) {
+	return normalform.String(form, s, func(n int64) error { return cmp.Or(ec.Canceled(), checkSize(ec, n)) })
 }
 
 // textForm returns the text of a value for concat and format.

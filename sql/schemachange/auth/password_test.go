@@ -1,6 +1,7 @@
 package auth
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -18,4 +19,6 @@ func TestNormalizePassword(t *testing.T) {
 	} {
 		require.Equal(t, want, normalizePassword(password))
 	}
+	accents := strings.Repeat("\u0301", 40)
+	require.Equal(t, "\u1ea1"+accents, normalizePassword("a"+accents+"\u0323"))
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/spanlite/spanlite/sql/types/normalform"
 	"github.com/xdg-go/stringprep"
 	"golang.org/x/text/unicode/norm"
 
@@ -527,7 +528,7 @@ func normalizePassword(password string) string {
 	profile.Normalize = false
 	profile.Mappings = append([]stringprep.Mapping{{0x200B: {' '}, 0x1806: {}}}, profile.Mappings...)
 	if mapped, err := profile.Prepare(password); err == nil && mapped != "" {
-		return norm.NFKC.String(mapped)
+		password, _ = normalform.String(norm.NFKC, mapped, func(int64) error { return nil }) // only the check can fail
 	}
 	return password
 }

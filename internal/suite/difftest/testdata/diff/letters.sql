@@ -24,3 +24,7 @@ select regexp_replace('a൧=!' collate pg_unicode_fast, '\d|[[:punct:]]', '-', '
 select 'É' ilike 'é', 'É' ~* 'é', 'é' ~ '\w', upper('é'), datctype from pg_database where datname = current_database();
 select casefold(U&'\13A0\AB70\13F0\13F8' COLLATE pg_unicode_fast), casefold(U&'\13A0\AB70\13F0\13F8' COLLATE pg_c_utf8);
 select x, x collate pg_c_utf8 ~ '[[:alpha:]]' from unnest(array[u&'\00b2', u&'\0301', u&'\093e', u&'\2167', u&'\24b6']) x;
+-- Normal forms order and compose a run of combining marks as a whole, whatever its length.
+select n, length(normalize(x, nfc)), ascii(normalize(x, nfc)), md5(normalize(x, nfd)), md5(normalize(x, nfkc)), md5(normalize(x, nfkd)), normalize(x, nfc) is nfc normalized
+  from unnest(array[29, 30, 31, 200000]) n, concat('a', repeat(u&'\0301', n), u&'\0323\ff9e\034f\0301\1100\1161\11a8') x order by n;
+select x is nfc normalized, x is nfd normalized from unnest(array['x' || repeat(u&'\0301', 40), 'x' || repeat(u&'\0301', 40) || u&'\0323']) x;
