@@ -10,6 +10,10 @@ const (
 	UnicodeClasses
 	// SessionAbbreviations gives the abbreviation of a time zone the meaning that it has in the session's time zone.
 	SessionAbbreviations
+	// POSIXClasses is for the collation pg_c_utf8, whose classes of characters follow Unicode's rules for POSIX.
+	POSIXClasses
+	// ICUClasses is for the collations of ICU, which has its own classes of characters.
+	ICUClasses
 	variantCount
 )
 
@@ -17,6 +21,17 @@ const (
 func (f *Function) With(v Variant, variant *Function) *Function {
 	f.Variants.of[v], variant.Variants.general = variant, f
 	return f
+}
+
+// Wrap returns wrap(f), and gives it the wrapped variants of f.
+func (f *Function) Wrap(wrap func(*Function) *Function) *Function {
+	out := wrap(f)
+	for v, variant := range f.Variants.of {
+		if variant != nil {
+			out.With(Variant(v), wrap(variant))
+		}
+	}
+	return out
 }
 
 // In returns a variant of f, or f if it has no such variant.

@@ -55,6 +55,11 @@ func matchKernel(flags regex.Flags, not bool) expr.BatchFn {
 	}
 }
 
+// alphabets has the alphabet of each variant of a function with regular expressions. The function itself has regex.Libc.
+var alphabets = map[expr.Variant]regex.Alphabet{
+	expr.ASCIILetters: regex.ASCII, expr.POSIXClasses: regex.POSIX, expr.UnicodeClasses: regex.UnicodeFast, expr.ICUClasses: regex.ICU,
+}
+
 func regexpOperators() []*expr.Operator {
 	var ops []*expr.Operator
 	negator := map[string]string{"~": "!~", "!~": "~", "~*": "!~*", "!~*": "~*"}
@@ -66,8 +71,9 @@ func regexpOperators() []*expr.Operator {
 				return o
 			}
 			o := define(regex.Flags{Fold: m.fold})
-			o.Fn.With(expr.ASCIILetters, define(regex.Flags{Fold: m.fold, ASCII: true}).Fn)
-			o.Fn.With(expr.UnicodeClasses, define(regex.Flags{Fold: m.fold, Unicode: true}).Fn)
+			for v, alphabet := range alphabets {
+				o.Fn.With(v, define(regex.Flags{Fold: m.fold, Alphabet: alphabet}).Fn)
+			}
 			o.Negator, o.Fn.UsesCollation = negator[opName], expr.MatchesRegexp
 			ops = append(ops, o)
 		}
@@ -75,8 +81,8 @@ func regexpOperators() []*expr.Operator {
 	return ops
 }
 
-// regexps defines the functions with regular expressions for one value of regex.Flags.ASCII and Unicode.
-type regexps struct{ ascii, unicode bool }
+// regexps defines the functions with regular expressions for one alphabet.
+type regexps struct{ alphabet regex.Alphabet }
 
 // reArgs reads the pattern and the optional flags of a call.
 func (r regexps) reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, allowGlobal bool) (*regex.Regexp, reFlags, error) {
@@ -88,7 +94,7 @@ func (r regexps) reArgs(ec *ctx, fn string, a []datum, patternAt, flagsAt int, a
 	if err != nil {
 		return nil, f, err
 	}
-	f.ASCII, f.Unicode = r.ascii, r.unicode
+	f.Alphabet = r.alphabet
 	re, err := compile(ec, a[patternAt].Str(), f.Flags)
 	return re, f, err
 }
@@ -221,9 +227,10 @@ func errParameter(name string, d datum) error {
 
 func regexpFunctions() []*expr.Function {
 	f := regexps{}.functions()
-	ascii, unicode := regexps{ascii: true}.functions(), regexps{unicode: true}.functions()
-	for i := range f {
-		f[i].With(expr.ASCIILetters, ascii[i]).With(expr.UnicodeClasses, unicode[i])
+	for v, alphabet := range alphabets {
+		for i, variant := range (regexps{alphabet}).functions() {
+			f[i].With(v, variant)
+		}
 	}
 	return f
 }
@@ -329,7 +336,7 @@ func (r regexps) functions() []*expr.Function {
 		return types.NewInt(n), err
 	}
 	substrPattern := func(ec *ctx, a, b datum) (datum, error) {
-		re, err := compile(ec, b.Str(), regex.Flags{ASCII: r.ascii, Unicode: r.unicode})
+		re, err := compile(ec, b.Str(), regex.Flags{Alphabet: r.alphabet})
 		if err != nil {
 			return null, err
 		}

@@ -32,10 +32,9 @@ var matchFunctions = map[string]string{"~~": "texticlike", "!~~": "texticnlike",
 func matchFunction(operator string, right *types.T) *expr.Function {
 	operator = strings.TrimSuffix(operator, "*")
 	forText, _ := builtins.Registry().FindOperator(operator+"*", types.Text, types.Text)
-	define := func(f *expr.Function) *expr.Function {
+	return forText.Fn.Wrap(func(f *expr.Function) *expr.Function {
 		return expr.Func2(matchFunctions[operator], types.Bool, citext, right, f.Fn2)
-	}
-	return define(forText.Fn).With(expr.ASCIILetters, define(forText.Fn.In(expr.ASCIILetters)))
+	})
 }
 
 func matchOperator(name, negator string, right *types.T) *expr.Operator {

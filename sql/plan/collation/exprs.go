@@ -121,8 +121,12 @@ func (c *collations) variant(s collation) (v expr.Variant, ok bool) {
 		return 0, false
 	case l.OnlyASCII():
 		return expr.ASCIILetters, true
+	case l.Provider == catalog.CollationICU:
+		return expr.ICUClasses, true
+	case l.Locale == catalog.UnicodeFast:
+		return expr.UnicodeClasses, true
 	}
-	return expr.UnicodeClasses, l.Locale == catalog.UnicodeFast
+	return expr.POSIXClasses, l.Provider == catalog.CollationBuiltin
 }
 
 // ofCall returns expr.Call.Collation for a call of f whose arguments have the collation s.

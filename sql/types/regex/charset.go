@@ -16,7 +16,7 @@ type charSet struct {
 	negated    bool
 	noLineFeed bool
 	fold       bool // the set also contains the other case of its characters
-	alphabet   alphabet
+	alphabet   Alphabet
 }
 
 // class is a named class of characters.
@@ -43,101 +43,103 @@ var classNames = []string{"alnum", "alpha", "ascii", "blank", "cntrl", "digit", 
 
 var classOfEscape = map[rune]class{'d': classDigit, 's': classSpace, 'w': classWord}
 
-// alphabet says which characters the classes contain.
-type alphabet uint8
+// Alphabet says which characters the classes contain. Each provider of collations has its own rules. For example, the Malayalam
+// digit U+0D67 is a letter for the C library, a digit for ICU, and neither in the collation pg_c_utf8.
+type Alphabet uint8
 
+// The alphabets.
 const (
-	alphabetPOSIX   alphabet = iota
-	alphabetASCII            // Flags.ASCII
-	alphabetUnicode          // Flags.Unicode
+	Libc        Alphabet = iota // the GNU C library
+	ASCII                       // only ASCII characters have a case or are letters, spaces and so on
+	POSIX                       // the collation pg_c_utf8: the POSIX-compatible classes of Unicode Technical Standard #18
+	UnicodeFast                 // the collation pg_unicode_fast: the standard classes of Unicode Technical Standard #18
+	ICU
 )
 
-func (f Flags) alphabet() alphabet {
-	switch {
-	case f.ASCII:
-		return alphabetASCII
-	case f.Unicode:
-		return alphabetUnicode
+// classTests defines the classes that depend on the alphabet.
+type classTests struct{ alpha, digit, graph, lower, print, punct, space, upper func(rune) bool }
+
+var alphabets = [...]classTests{
+	Libc:  libcClasses,
+	ASCII: libcClasses, // class.has rejects the other characters
+	POSIX: {
+		alpha: Alphabetic, digit: isASCIIDigit, graph: isVisible, lower: isLowercase, print: isVisibleOrBlank, space: unicode.IsSpace, upper: isUppercase,
+		punct: func(r rune) bool { return unicode.In(r, unicode.P, unicode.S) && !Alphabetic(r) },
+	},
+	UnicodeFast: {
+		alpha: Alphabetic, digit: unicode.IsDigit, graph: isVisible, lower: isLowercase, print: isVisibleOrBlank, space: unicode.IsSpace, upper: isUppercase,
+		punct: unicode.IsPunct,
+	},
+	ICU: {
+		alpha: unicode.IsLetter, digit: unicode.IsDigit, lower: unicode.IsLower, punct: unicode.IsPunct, upper: unicode.IsUpper,
+		graph: func(r rune) bool { return isVisible(r) && !unicode.Is(unicode.Cf, r) },
+		print: func(r rune) bool { return !unicode.In(r, unicode.Cc, unicode.Cf, unicode.Co, unicode.Cn) },
+		space: func(r rune) bool { return unicode.IsSpace(r) || r >= 0x1c && r <= 0x1f },
+	},
+}
+
+var libcClasses = classTests{
+	alpha: isLibcAlpha, digit: isASCIIDigit, graph: isLibcGraph, print: isVisibleOrBlank, space: isLibcSpace,
+	lower: func(r rune) bool { return isLowercase(r) || unicode.ToUpper(r) != r },
+	punct: func(r rune) bool { return isLibcGraph(r) && !isLibcAlpha(r) && !isASCIIDigit(r) },
+	upper: func(r rune) bool { return isUppercase(r) || unicode.ToLower(r) != r },
+}
+
+func (c class) has(r rune, a Alphabet) bool {
+	if a == ASCII && r >= utf8.RuneSelf && c != classCntrl { // the control characters are the same in all collations
+		return false
 	}
-	return alphabetPOSIX
+	is := &alphabets[a]
+	switch c {
+	case classAlnum:
+		return is.alpha(r) || is.digit(r)
+	case classAlpha:
+		return is.alpha(r)
+	case classASCII:
+		return r < utf8.RuneSelf
+	case classBlank:
+		return r == ' ' || r == '\t'
+	case classCntrl:
+		return unicode.IsControl(r)
+	case classDigit:
+		return is.digit(r)
+	case classGraph:
+		return is.graph(r)
+	case classLower:
+		return is.lower(r)
+	case classPrint:
+		return is.print(r)
+	case classPunct:
+		return is.punct(r)
+	case classSpace:
+		return is.space(r)
+	case classUpper:
+		return is.upper(r)
+	case classXdigit:
+		return isASCIIDigit(r) || r|0x20 >= 'a' && r|0x20 <= 'f'
+	}
+	return is.alpha(r) || is.digit(r) || r == '_'
 }
 
 // Alphabetic reports whether r has Unicode's property Alphabetic.
 func Alphabetic(r rune) bool {
+	if r < utf8.RuneSelf {
+		return r|0x20 >= 'a' && r|0x20 <= 'z'
+	}
 	return unicode.In(r, unicode.L, unicode.Nl, unicode.Other_Alphabetic, unicode.Other_Lowercase, unicode.Other_Uppercase)
 }
 
-// hasInUnicode is like has for the classes of Unicode Technical Standard #18.
-func (c class) hasInUnicode(r rune) bool {
-	switch c {
-	case classAlnum, classWord:
-		return Alphabetic(r) || unicode.IsDigit(r) || c == classWord && r == '_'
-	case classAlpha:
-		return Alphabetic(r)
-	case classBlank:
-		return r == ' ' || r == '\t'
-	case classDigit:
-		return unicode.IsDigit(r)
-	case classGraph:
-		return !unicode.In(r, unicode.Cc, unicode.Cs, unicode.Cn, unicode.White_Space)
-	case classLower:
-		return unicode.In(r, unicode.Ll, unicode.Other_Lowercase)
-	case classPrint:
-		return classGraph.hasInUnicode(r) || unicode.Is(unicode.Zs, r)
-	case classPunct:
-		return unicode.IsPunct(r)
-	case classUpper:
-		return unicode.In(r, unicode.Lu, unicode.Other_Uppercase)
-	}
-	return c.has(r, alphabetPOSIX)
-}
+func isASCIIDigit(r rune) bool     { return r >= '0' && r <= '9' }
+func isLowercase(r rune) bool      { return unicode.In(r, unicode.Ll, unicode.Other_Lowercase) }
+func isUppercase(r rune) bool      { return unicode.In(r, unicode.Lu, unicode.Other_Uppercase) }
+func isVisible(r rune) bool        { return !unicode.In(r, unicode.Cc, unicode.Cn, unicode.White_Space) }
+func isVisibleOrBlank(r rune) bool { return isVisible(r) || unicode.Is(unicode.Zs, r) }
+func isLibcAlpha(r rune) bool      { return Alphabetic(r) || r >= utf8.RuneSelf && unicode.IsDigit(r) }
+func isLibcGraph(r rune) bool      { return isVisibleOrBlank(r) && !isLibcSpace(r) }
 
-func (c class) has(r rune, a alphabet) bool {
-	if a == alphabetUnicode {
-		return c.hasInUnicode(r)
-	}
-	if a == alphabetASCII && r >= utf8.RuneSelf && c != classCntrl { // the control characters are the same in all collations
-		return false
-	}
-	switch c {
-	case classAlnum:
-		return isAlnum(r)
-	case classAlpha:
-		return isAlnum(r) && !isASCIIDigit(r)
-	case classASCII:
-		return r < utf8.RuneSelf
-	case classBlank:
-		return r == ' ' || r == '\t' || r >= utf8.RuneSelf && unicode.Is(unicode.Zs, r)
-	case classCntrl:
-		return unicode.IsControl(r)
-	case classDigit:
-		return isASCIIDigit(r)
-	case classGraph:
-		return unicode.IsGraphic(r) && !unicode.IsSpace(r)
-	case classLower:
-		return unicode.IsLower(r)
-	case classPrint:
-		return unicode.IsGraphic(r)
-	case classPunct:
-		return unicode.IsGraphic(r) && !unicode.IsSpace(r) && !isAlnum(r)
-	case classSpace:
-		return unicode.IsSpace(r)
-	case classUpper:
-		return unicode.IsUpper(r)
-	case classXdigit:
-		return isASCIIDigit(r) || r|0x20 >= 'a' && r|0x20 <= 'f'
-	}
-	return r == '_' || isAlnum(r)
-}
-
-func isASCIIDigit(r rune) bool { return r >= '0' && r <= '9' }
-
-// isAlnum reports whether r is a letter or a digit for the GNU C library.
-func isAlnum(r rune) bool {
-	if r < utf8.RuneSelf {
-		return isASCIIDigit(r) || r|0x20 >= 'a' && r|0x20 <= 'z'
-	}
-	return Alphabetic(r) || unicode.IsDigit(r)
+// isLibcSpace excludes the control character NEL and the spaces that forbid a line break.
+func isLibcSpace(r rune) bool {
+	return unicode.IsSpace(r) && r != 0x85 && r != 0xa0 && r != 0x2007 && r != 0x202f
 }
 
 func oneChar(r rune) charSet { return charSet{ranges: [][2]rune{{r, r}}} }
@@ -147,7 +149,7 @@ func (s *charSet) contains(r rune) bool {
 		return false
 	}
 	in := s.lists(r)
-	if !in && s.fold && (r < utf8.RuneSelf || s.alphabet != alphabetASCII) {
+	if !in && s.fold && (r < utf8.RuneSelf || s.alphabet != ASCII) {
 		// A letter matches only if it is a case of the listed one. For example, the dotless i is not a case of I.
 		lower, upper := unicode.ToLower(r), unicode.ToUpper(r)
 		in = s.lists(lower) && unicode.ToUpper(lower) == r || s.lists(upper) && unicode.ToLower(upper) == r
@@ -217,7 +219,11 @@ func (l *lexer) element(s *charSet, first bool) (rune, bool) {
 		if i < 0 {
 			fail(errClass)
 		}
-		s.classes = append(s.classes, class(i))
+		c := class(i)
+		if l.f.Fold && (c == classLower || c == classUpper) {
+			c = classAlpha // as in PostgreSQL, this includes the letters without a case
+		}
+		s.classes = append(s.classes, c)
 		return 0, false
 	}
 	r := l.rune()

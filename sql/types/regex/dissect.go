@@ -185,7 +185,7 @@ func prefixOf(s, group string) int {
 
 // equalFold reports whether two texts differ at most in case.
 func (re *Regexp) equalFold(a, b string) bool {
-	for i := 0; re.alphabet == alphabetASCII && i < min(len(a), len(b)); i++ {
+	for i := 0; re.alphabet == ASCII && i < min(len(a), len(b)); i++ {
 		if a[i] != b[i] && a[i]|b[i] >= utf8.RuneSelf {
 			return false
 		}

@@ -12,8 +12,7 @@ type Flags struct {
 	LineDot     bool // . and [^x] do not match a line feed
 	LineAnchors bool // ^ and $ also match at line breaks
 	Expanded    bool // white space and comments are ignored
-	ASCII       bool // only ASCII characters have a case or are letters, spaces and so on
-	Unicode     bool // the classes follow Unicode, not POSIX: all decimal digits are digits, and symbols are no punctuation
+	Alphabet    Alphabet
 	Syntax      Syntax
 }
 
@@ -171,7 +170,7 @@ func (l *lexer) skip() {
 	for l.f.Expanded && l.f.Syntax != Literal && l.i < len(l.s) {
 		r, n := utf8.DecodeRuneInString(l.s[l.i:])
 		switch {
-		case classSpace.has(r, l.f.alphabet()):
+		case classSpace.has(r, l.f.Alphabet):
 			l.i += n
 		case r == '#':
 			if end := strings.IndexByte(l.s[l.i:], '\n'); end >= 0 {

@@ -137,7 +137,7 @@ func (p *parser) advance() {
 const setsMax = 10_000
 
 func (p *parser) set(s charSet) *lang {
-	s.fold, s.alphabet = p.f.Fold, p.f.alphabet()
+	s.fold, s.alphabet = p.f.Fold, p.f.Alphabet
 	for i := range p.sets {
 		if p.sets[i].equal(&s) {
 			return &lang{op: character, set: i}

@@ -14,7 +14,7 @@ type Regexp struct {
 	fold     bool
 	sets     []charSet
 	conds    []cond
-	alphabet alphabet
+	alphabet Alphabet
 	// programs contains the automata: first those of the look-around constraints, by number, then those of the parts, by
 	// part.machine.
 	programs []*program
@@ -98,7 +98,7 @@ func Compile(pattern string, f Flags, interrupt Interrupt) (re *Regexp, err erro
 	if p.tok.kind != tokEnd {
 		fail(errParens)
 	}
-	re = &Regexp{root: root, groups: p.groups, fold: p.f.Fold, alphabet: f.alphabet(), sets: p.sets, conds: p.conds}
+	re = &Regexp{root: root, groups: p.groups, fold: p.f.Fold, alphabet: f.Alphabet, sets: p.sets, conds: p.conds}
 	c := compiler{meter: m}
 	for _, cond := range re.conds {
 		var prog *program

@@ -28,3 +28,11 @@ select x, x collate pg_c_utf8 ~ '[[:alpha:]]' from unnest(array[u&'\00b2', u&'\0
 select n, length(normalize(x, nfc)), ascii(normalize(x, nfc)), md5(normalize(x, nfd)), md5(normalize(x, nfkc)), md5(normalize(x, nfkd)), normalize(x, nfc) is nfc normalized
   from unnest(array[29, 30, 31, 200000]) n, concat('a', repeat(u&'\0301', n), u&'\0323\ff9e\034f\0301\1100\1161\11a8') x order by n;
 select x is nfc normalized, x is nfd normalized from unnest(array['x' || repeat(u&'\0301', 40), 'x' || repeat(u&'\0301', 40) || u&'\0323']) x;
+-- Each provider has its own classes of characters.
+select class, regexp_replace(x, p, '', 'g') libc, regexp_replace(x collate pg_c_utf8, p, '', 'g') c_utf8,
+  regexp_replace(x collate pg_unicode_fast, p, '', 'g') fast, regexp_replace(x collate "und-x-icu", p, '', 'g') icu
+  from concat(u&'a1_=!€൧²ªⅧⒶǅᾈ\093e\0301\001c\0085\00a0\00ad\2003\2028\e000') x,
+  unnest('{alnum,alpha,blank,digit,graph,lower,print,punct,space,upper,word}'::text[]) class, concat('[^[:', class, ':]]') p order by class;
+select '൧' collate "und-x-icu" ~ '\d', '൧' collate pg_c_utf8 ~ '\w', 'Ⅷa' collate "und-x-icu" ~ '\ma', u&'\00a0' ~ '\s', '中' ~* '[[:lower:]]';
+create extension citext;
+select x ~ '\d', regexp_replace(x, '\d'::citext, '-') from (values ('a൧'::citext collate "und-x-icu")) v(x);
