@@ -106,7 +106,8 @@ func (l DatabaseLocale) SameRules(other DatabaseLocale) bool {
 	a, b := l.Collation(), other.Collation()
 	_, fullA := a.Casing()
 	_, fullB := b.Casing()
-	return a.Order() == b.Order() && fullA == fullB && a.OnlyASCII() == b.OnlyASCII()
+	fastA, fastB := a.Locale == UnicodeFast, b.Locale == UnicodeFast
+	return a.Order() == b.Order() && fullA == fullB && fastA == fastB && a.OnlyASCII() == b.OnlyASCII()
 }
 
 // TextOrder is a copy of the rules of a collation, for keys that are compared without access to the catalog. The zero value
