@@ -449,6 +449,9 @@ func (r *Replica) TransferLease(ctx context.Context, to keys.StoreID) error {
 	if !held {
 		return r.notLeaseholder(l)
 	}
+	if r.runningLockSearch() != nil { // the lease has begun after lockAdmin
+		return fmt.Errorf("%w: the leaseholder still collects the row locks of its predecessor", raftgroup.ErrTransferFailed)
+	}
 	g := r.group.Load().g
 	if err := g.CheckTransfer(ctx, target.Replica); err != nil {
 		return err
