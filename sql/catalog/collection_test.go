@@ -488,7 +488,7 @@ func TestUseVersions(t *testing.T) {
 	late.Release()
 
 	// A schema lock on v2 also waits for users of v1.
-	defer v2.Lock(UseRead, kv.TxnMeta{}, nil).Unlock()
+	defer v2.Lock(UseRead, kv.TxnMeta{}, nil).Unlock(0)
 	drained := make(chan error, 1)
 	go func() { drained <- v2.AwaitUsers(ctx, Users{Table: v2.ID, From: UseRead}, Waiter{}) }()
 	select {

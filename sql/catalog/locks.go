@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -19,8 +20,8 @@ type Locks struct {
 	// zero. The session sets both.
 	Waits   Waits
 	Timeout time.Duration
-	// InsteadOfWait, if set, returns the error of a use that would have to wait.
-	InsteadOfWait func() error
+	// delegate is set in a remote executor (Delegate).
+	delegate delegate
 	// Time is the clock for Timeout.
 	Time *tick.Clock
 	// mu protects used, locks, wanted, altered, id and began. Other sessions read these fields to find out for which transactions they
@@ -133,53 +134,38 @@ func (l *Locks) endStandIns(kept int) bool {
 }
 
 func (l *Locks) awaitAdmission(ctx context.Context, t *Table, mode UseMode) error {
-	if l.InsteadOfWait != nil {
-		return l.InsteadOfWait()
-	}
 	l.waited++
 	defer l.Want(t.ID, useNames[max(mode, UseRead)])()
 	ctx, cancel := LimitWait(ctx, l.Time, t.ID, l.Timeout)
 	defer cancel()
-	return l.Waiter(ctx).await(ctx, t, &t.rt.locks.unlocked, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
+	w := l.Waiter(ctx)
+	w.Tentative = l.delegate.giveUp != nil
+	err := w.await(ctx, t, &t.rt.locks.unlocked, func() []kv.TxnMeta { return t.blockers(l, mode) }, func() bool { return t.Admits(l, mode) })
+	if w.Tentative && errors.Is(err, ErrBusy) {
+		return l.delegate.giveUp()
+	}
+	return err
 }
 
 // WouldWaitToRead reports whether a lock of another transaction keeps the readers of a table waiting.
 func (l *Locks) WouldWaitToRead(t *Table) bool { return t.rt != nil && !t.Admits(l, UseRead) }
 
-// Waited returns how often a use of a table has had to wait for a lock.
-func (l *Locks) Waited() int { return l.waited }
-
-// Use is the use of a relation, for another node.
-type Use struct {
-	ID      ID
-	Version uint32
-	Mode    UseMode
-}
-
-// AppendUses appends the uses of the transaction.
-func (l *Locks) AppendUses(dst []Use) []Use {
-	for _, u := range l.used {
-		dst = append(dst, Use{u.t.ID, u.t.Version, u.mode})
-	}
-	return dst
-}
-
-// TryUses begins uses of tables in s. It returns false if one has another version now, or if it would have to wait.
-func (l *Locks) TryUses(s *Snapshot, uses []Use) bool {
-	for _, u := range uses {
-		t := Lockable(s.ByID(u.ID))
-		if t == nil || t.Version != u.Version || u.Mode >= useModes {
-			return false
+// AdmitsAll reports whether the transaction could use each table in its mode without a wait. The arguments are those of Collection.UseAs.
+func (l *Locks) AdmitsAll(modes []UseMode, tables []*Table) bool {
+	for i, t := range tables {
+		mode := UseRead
+		if modes != nil {
+			mode = modes[i]
 		}
-		if mode, used := l.use(t); used && mode >= u.Mode {
-			continue
-		}
-		if !l.tryBegin(t, u.Mode) {
+		if t.rt != nil && !t.Admits(l, mode) {
 			return false
 		}
 	}
 	return true
 }
+
+// Waited returns how often a use of a table has had to wait for a lock.
+func (l *Locks) Waited() int { return l.waited }
 
 // IsAmong reports whether the transaction is one of the users. It is safe for concurrent use.
 func (l *Locks) IsAmong(users Users) bool {
@@ -429,7 +415,7 @@ func (l *Locks) RollbackTableLocks(to Uses) {
 	var lifts []func(context.Context)
 	for _, k := range released {
 		if k.Lock != nil {
-			k.Lock.Unlock()
+			k.Lock.Unlock(k.Granted)
 		}
 		if k.Lift != nil {
 			lifts = append(lifts, k.Lift)

@@ -25,7 +25,7 @@ func TestLeavingUsersWakeNoStatement(t *testing.T) {
 			table.rt.end(UseRead)
 		}
 		require.NoError(t, <-done)
-		lock.Unlock()
+		lock.Unlock(0)
 		require.NoError(t, <-done)
 		require.Equal(t, 2, checks)
 	})

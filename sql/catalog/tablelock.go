@@ -50,6 +50,8 @@ type tableLocks struct {
 	blockedFrom atomic.Uint32
 	mu          sync.Mutex
 	held        []*TableLock
+	// heldUntil has, for each mode, the latest argument of Unlock for a lock that has blocked this mode. See Locks.AdoptUses.
+	heldUntil [useModes]hlc.Timestamp
 	// New users wait for unlocked, and lockers wait for left. With one signal, each user that leaves would wake all new ones.
 	unlocked, left signal
 }
@@ -115,16 +117,27 @@ func (t *Table) Lock(from UseMode, holder kv.TxnMeta, own *Locks) *TableLock {
 	return k
 }
 
-// Unlock releases the lock.
-func (k *TableLock) Unlock() {
+// Unlock releases the lock. heldAt is a time of the hybrid logical clock that is not before the grant of the lock, or 0 if the lock was
+// never granted. A later time than necessary is safe, but can make a statement run twice (Locks.AdoptUses).
+func (k *TableLock) Unlock(heldAt hlc.Timestamp) {
 	l := k.on
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i := slices.Index(l.held, k); i >= 0 {
 		l.held = slices.Delete(l.held, i, i+1)
 	}
+	for mode := k.From; mode < useModes; mode++ {
+		l.heldUntil[mode] = max(l.heldUntil[mode], heldAt)
+	}
 	l.updateBlockedLocked()
 	l.unlocked.raise()
+}
+
+// blockedAfter reports whether a lock that has been released may have blocked a mode after ts.
+func (l *tableLocks) blockedAfter(mode UseMode, ts hlc.Timestamp) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.heldUntil[mode] > ts
 }
 
 // Admits reports whether the locks on the table allow the transaction of own to use it in a mode.
@@ -140,7 +153,7 @@ func (t *Table) blockers(own *Locks, mode UseMode) (out []kv.TxnMeta) {
 	held := slices.Clone(l.held)
 	l.mu.Unlock()
 	for _, k := range held {
-		if k.own != own && mode >= k.From && !own.IsAmong(Users{Table: t.ID, From: k.From}) {
+		if k.own != own && mode >= k.From && !own.IsAmong(Users{Table: t.ID, From: k.From}) && !own.passesAsDelegate(t.ID, k) {
 			out = append(out, k.Holder)
 		}
 	}

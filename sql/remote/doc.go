@@ -64,7 +64,8 @@
 //
 // # Table locks
 //
-// While the remote executor works, it holds the statement's weak table locks on its own node (catalog.Use). The answer lists these locks,
-// and the gateway then takes them on its node. A schema change may come in between. The gateway then finds a conflicting lock or a newer
-// version of the table, and discards the answer.
+// While the remote executor works, it holds the statement's weak table locks on its own node (catalog.Use). If a function needs a table
+// that another transaction has locked, the remote executor waits. It declines only if this wait is part of a deadlock. The answer lists the
+// locks, and the gateway then takes them on its node. A schema change or LOCK TABLE may come in between. The gateway detects this, and discards
+// the answer (catalog.Locks.AdoptUses).
 package remote

@@ -178,7 +178,7 @@ func (a *agent) begin() *txn.Txn {
 	s.Txn.IsolationName, s.Txn.ReadOnly, s.Txn.Deferrable = req.modes.isolation, req.modes.readOnly, req.modes.deferrable
 	ec.TxnTime, ec.Settings.Now, ec.StmtTime, ec.UUIDTime = req.clock.txn, req.clock.txn, req.clock.statement, req.clock.uuid
 	ec.BackendPID = int32(req.pid)
-	t := s.ContinueTxn(&req.txn)
+	t := s.ContinueTxn(&req.txn, req.uses)
 	s.MayEndTransaction = req.mayEnd
 	s.Journal.Resume(req.journal)
 	a.Executor.Writes().Resume(req.deferred, write.Deferred{})
@@ -277,6 +277,10 @@ func (a *agent) run() error {
 		return err
 	}
 	modes, tables := c.Plan.UsesAtStart(true)
+	// The gateway already uses these tables, so a lock that conflicts with them waits for the gateway.
+	if !s.Txn.Catalog.Locks.AdmitsAll(modes, tables) {
+		return errDeclined
+	}
 	if ok, err := s.Txn.Catalog.UseAs(s.Ctx, modes, tables); !ok || err != nil {
 		return cmp.Or(err, errDeclined)
 	}
@@ -378,7 +382,11 @@ func (a *agent) conclude() error {
 	if err := t.VerifyClaims(s.Ctx); err != nil {
 		return err
 	}
-	r.status, r.uses = finished, s.Txn.Catalog.Locks.AppendUses(nil)
+	r.uses, r.usedUntil = s.Txn.Catalog.Locks.AppendUses(nil), s.Node.Clock.Now()
+	if err := s.Txn.Catalog.Check(); err != nil { // a table lock does not wait for a node that has lost its catalog lease
+		return err
+	}
+	r.status = finished
 	r.deferred, r.journal = a.Executor.Writes().Lend(), s.Journal.Return(a.req.journal)
 	r.txn.Finish(t)
 	return nil

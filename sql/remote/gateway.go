@@ -392,6 +392,9 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 		(f.result == nil || !s.Vars.Conversion.ClientEncoding.Converts()) {
 		req.permit = txn.NewCommitPermit(t, route.written)
 	}
+	if req.permit.At == 0 {
+		req.uses = s.Txn.Catalog.Locks.AppendUses(nil)
+	}
 	if req.analyze {
 		req.digest = digestOf(p)
 	}
@@ -467,7 +470,7 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 // the caller must discard that node's answer.
 func (g *Gateway) join(r *reply, role txn.Role, from keys.NodeID, snapshot *catalog.Snapshot) bool {
 	s, writes := g.State, g.Executor.Writes()
-	if !s.Txn.Catalog.Locks.TryUses(snapshot, r.uses) {
+	if !s.Txn.Catalog.Locks.AdoptUses(s.Ctx, snapshot, r.uses, r.usedUntil) {
 		return false
 	}
 	if role != txn.SoleWriter {

@@ -22,7 +22,7 @@ import (
 const (
 	// version is the version of the request format, and the first byte of each request. A node answers a request of another version with an
 	// empty message.
-	version = 3
+	version = 4
 	// payloadBytesMax limits the size of a request, and the estimated size of the rows in an answer. If a result is expected to be larger,
 	// the gateway reads the tables itself, in pages.
 	payloadBytesMax = 4 << 20
@@ -67,6 +67,9 @@ type request struct {
 	deferred write.Loan
 	journal  journal.Loan
 	txn      txn.Delegation
+	// uses lists the tables that the transaction uses on the gateway. It is empty if the remote executor may commit, because that commit
+	// can outlive the gateway and its uses.
+	uses []catalog.Use
 	// permit.At is zero unless the remote executor may commit.
 	permit txn.CommitPermit
 }
@@ -139,8 +142,17 @@ func (r *request) code(c *kv.Coder) {
 	r.deferred.Code(c)
 	r.journal.Code(c)
 	r.txn.Code(c)
+	codeUses(c, &r.uses)
 	c.Span(&r.permit.Span)
 	kv.CodeInts(c, &r.permit.At, &r.permit.Until)
+}
+
+func codeUses(c *kv.Coder, uses *[]catalog.Use) {
+	for i := range kv.CodeList(c, uses) {
+		u := &(*uses)[i]
+		kv.CodeInts(c, (*uint32)(&u.ID), &u.Version)
+		kv.CodeInts(c, &u.Mode)
+	}
 }
 
 // status says how a request has ended.
@@ -174,7 +186,9 @@ type reply struct {
 	forwarded bool
 	commitTS  hlc.Timestamp
 	txn       txn.Delegation
+	// uses lists the tables that the statement has used on the other node, and usedUntil is a time at which it still had all of them.
 	uses      []catalog.Use
+	usedUntil hlc.Timestamp
 	changes   stats.Changes
 	// writing lists the tables that the statement's SQL functions have written. The gateway remembers this to route later executions
 	// (profile.go).
@@ -216,12 +230,9 @@ func (r *reply) code(c *kv.Coder) {
 	r.result.code(c)
 	c.Bytes(&r.failure)
 	c.Bools(&r.moved, &r.forwarded)
-	kv.CodeInts(c, &r.commitTS)
+	kv.CodeInts(c, &r.commitTS, &r.usedUntil)
 	r.txn.Code(c)
-	for i := range kv.CodeList(c, &r.uses) {
-		kv.CodeInts(c, (*uint32)(&r.uses[i].ID), &r.uses[i].Version)
-		kv.CodeInts(c, &r.uses[i].Mode)
-	}
+	codeUses(c, &r.uses)
 	r.changes.Code(c)
 	for i := range kv.CodeList(c, &r.notifications) {
 		c.String(&r.notifications[i][0])

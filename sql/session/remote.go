@@ -1,6 +1,7 @@
 package session
 
 import (
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -22,14 +23,13 @@ func (s *State) RequireGateway() error {
 	return ErrNeedsGateway
 }
 
-// ContinueTxn makes a delegate the transaction of a remote executor. The remote executor never waits for a table lock, because the owner of
-// the lock may be the gateway, or may wait for it.
-func (s *State) ContinueTxn(d *txn.Delegation) *txn.Txn {
+// ContinueTxn makes a delegate the transaction of a remote executor. gatewayUses is as in catalog.Locks.Delegate.
+func (s *State) ContinueTxn(d *txn.Delegation, gatewayUses []catalog.Use) *txn.Txn {
 	t, refuse := &s.Txn, s.RequireGateway
 	t.KV = d.Begin(s.Node.DB, txn.Options{Reserve: s.reserveWrites, LocalReplica: s.FastPaths(), PlanCatalog: planCatalog{s}}, refuse)
 	t.Block, t.Isolation, t.Statements, t.Queried = BlockOpen, t.KV.Isolation(), 1, true
 	t.freshness = freshness{mayRead: true, freshFor: t.Begun} // the gateway has chosen the snapshot
 	s.attachCatalog()
-	t.Catalog.Locks.InsteadOfWait = refuse
+	t.Catalog.Locks.Delegate(gatewayUses, refuse)
 	return s.EnsureTxn()
 }

@@ -418,3 +418,104 @@ func TestRowKeysBesideOldSnapshot(t *testing.T) {
 		}
 	})
 }
+
+// remoteCalls starts a cluster whose gateway node sends calls of append_count to node 2. The function reads the table other, waits for the row of
+// gate, and then adds the number of rows to log. The plan of a call shows none of these tables.
+func remoteCalls(t *testing.T) (c *cluster.Cluster, caller *Session) {
+	c, caller = withGatewayNode(t, cluster.Options{})
+	exec(t, caller, `CREATE TABLE gate AS SELECT 0 AS v; CREATE TABLE other AS SELECT 0 AS v; CREATE TABLE log (n bigint);
+		CREATE FUNCTION append_count() RETURNS int LANGUAGE plpgsql AS $$
+		DECLARE seen int := (SELECT v FROM other);
+		BEGIN
+			PERFORM FROM gate FOR UPDATE;
+			INSERT INTO log SELECT count(*) FROM log;
+			RETURN seen;
+		END $$`)
+	replicated(t, c, 2)
+	tables := splitBefore(t, c, "gate")
+	moveAllLeases(t, c, 1)
+	moveLease(t, c, tables, 2)
+	exec(t, caller, "SET default_transaction_isolation = 'read committed'")
+	for range 5 {
+		exec(t, caller, "BEGIN; SELECT append_count(); ROLLBACK")
+	}
+	return c, caller
+}
+
+// TestTableLockBehindAnswer lets another transaction lock a table, use it and commit while the answer of a remote executor is on its way.
+// One of the two must see the row of the other.
+func TestTableLockBehindAnswer(t *testing.T) {
+	for _, lockerNode := range []int{1, 2} {
+		Simulate(t, func(t *testing.T) {
+			c, caller := remoteCalls(t)
+			locker := connect(t, c, lockerNode)
+			exec(t, caller, "BEGIN")
+			c.Net.Slow(cluster.HostName(2), cluster.HostName(gatewayNode), 200*time.Millisecond)
+			var wg sync.WaitGroup
+			wg.Go(func() {
+				_, err := caller.Exec(t.Context(), "SELECT append_count(); COMMIT")
+				assert.NoError(t, err)
+			})
+			time.Sleep(20 * time.Millisecond)
+			exec(t, locker, "BEGIN; LOCK log IN SHARE ROW EXCLUSIVE MODE; INSERT INTO log SELECT count(*) FROM log; COMMIT")
+			wg.Wait()
+			require.Equal(t, [][]string{{"0"}, {"1"}}, exec(t, locker, "SELECT n FROM log ORDER BY n"))
+		})
+	}
+}
+
+// TestTableLockAfterRowLock lets a remote executor wait for a row, and then meet a table lock. The statement must not start again, because it
+// would then see a commit that came after its first read.
+func TestTableLockAfterRowLock(t *testing.T) {
+	const lock = "LOCK log IN SHARE MODE"
+	for name, tc := range map[string]struct {
+		// The caller runs before, and the holder of the row runs holds. A third session begins queues, and commits last.
+		before, holds, queues string
+	}{
+		"of the row's holder":       {holds: lock},
+		"of a third transaction":    {queues: lock},
+		"of the caller":             {before: lock},
+		"that waits for the caller": {before: "DELETE FROM log", queues: lock},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c, caller := remoteCalls(t)
+				holder, third := connect(t, c, 1), connect(t, c, 3)
+				c.Net.Slow(cluster.HostName(1), cluster.HostName(gatewayNode), 20*time.Millisecond) // the gateway learns of a release last
+				exec(t, caller, "BEGIN; "+tc.before)
+				exec(t, holder, "BEGIN; UPDATE other SET v = 1; UPDATE gate SET v = 1; "+tc.holds)
+				var wg sync.WaitGroup
+				wg.Go(func() {
+					rows, err := caller.Exec(t.Context(), "SELECT append_count()")
+					assert.NoError(t, err)
+					assert.Equal(t, [][]string{{"0"}}, rows)
+					_, err = caller.Exec(t.Context(), "COMMIT")
+					assert.NoError(t, err)
+				})
+				time.Sleep(time.Second)
+				_, queued := begun(t, third, "BEGIN; "+tc.queues)
+				exec(t, holder, "COMMIT")
+				time.Sleep(3 * time.Second)
+				require.NotRegexp(t, `^\d`, queued())
+				exec(t, third, "COMMIT")
+				wg.Wait()
+			})
+		})
+	}
+}
+
+// TestDeadlockAtRemoteExecutor lets a remote executor wait for a table whose holder waits for the executor's row. Neither may wait forever.
+func TestDeadlockAtRemoteExecutor(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, caller := remoteCalls(t)
+		locker := connect(t, c, 1)
+		exec(t, locker, "BEGIN; LOCK log IN SHARE MODE")
+		exec(t, caller, "BEGIN")
+		called := blocked(t, caller, "SELECT append_count()")
+		_, err := locker.Exec(t.Context(), "UPDATE gate SET v = 1; COMMIT")
+		if err != nil { // the statement has started again on its gateway, and closed the same cycle there
+			require.Equal(t, "40P01", SQLState(err))
+		}
+		require.Contains(t, []string{"SELECT 1", "40P01"}, called())
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/server/internal/peer"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/lease"
@@ -112,7 +113,7 @@ func (m *Manager) watch(src *lease.Source, k *keptLock) {
 			stands, err = m.isPrepared(ctx, k.id.Txn)
 		}
 		if err == nil && !stands {
-			err = m.lift(ctx, src, k.id)
+			err = m.lift(ctx, src, k.id, m.cfg.Clock.Now())
 		}
 		cancel()
 		if err != nil && k.ctx.Err() == nil {
@@ -122,18 +123,18 @@ func (m *Manager) watch(src *lease.Source, k *keptLock) {
 }
 
 // lift unlocks a table that a schema change on another node has locked here. It first refreshes this node's cached catalog, so that the
-// transactions that have waited for the lock see the new schema.
-func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID) error {
+// transactions that have waited for the lock see the new schema. heldAt is as in catalog.TableLock.Unlock.
+func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID, heldAt hlc.Timestamp) error {
 	if err := src.Refresh(ctx); err != nil {
 		return err
 	}
-	m.release(id)
+	m.release(id, heldAt)
 	return nil
 }
 
 // release releases a schema lock of another node. This node's catalog snapshot must already contain the schema changes of the transaction
 // that held the lock.
-func (m *Manager) release(id lockID) {
+func (m *Manager) release(id lockID, heldAt hlc.Timestamp) {
 	k := m.locks.drop(id)
 	if k == nil {
 		return
@@ -142,7 +143,7 @@ func (m *Manager) release(id lockID) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.lock != nil {
-		k.lock.Unlock()
+		k.lock.Unlock(heldAt)
 	}
 }
 
@@ -167,16 +168,16 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	}
 	m.catalog.Forget(req.Txn)
 	for _, id := range m.locks.keptFor(req.Txn) {
-		m.release(id)
+		m.release(id, m.cfg.Clock.Now())
 	}
 	return lockReply{Drained: true}, nil
 }
 
-func (m *Manager) handleUnlock(ctx context.Context, id lockID) (peer.None, error) {
+func (m *Manager) handleUnlock(ctx context.Context, req unlockRequest) (peer.None, error) {
 	if !m.serving.Load() {
 		return peer.None{}, nil
 	}
-	return peer.None{}, m.lift(ctx, m.catalog, id)
+	return peer.None{}, m.lift(ctx, m.catalog, req.lockID, req.HeldAt)
 }
 
 // handleDrained lets another node wait until this node's transactions that use a table have ended. It waits for at most drainWait. Normally

@@ -224,6 +224,13 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, table catalog.I
 	}
 }
 
+// unlockRequest is the request of callUnlock.
+type unlockRequest struct {
+	lockID
+	// HeldAt is the owner's time before it has sent the first of these requests (catalog.TableLock.Unlock).
+	HeldAt hlc.Timestamp `json:"held_at"`
+}
+
 // liftEverywhere releases a cluster-wide table lock that a schema change on this node has taken. It sends the release to the given nodes,
 // which were asked to lock the table. It also sends the release to all other live nodes, because a node that has started in the meantime
 // has copied the lock. A node that misses the message learns of the release when it next polls this node.
@@ -232,10 +239,11 @@ func (m *Manager) liftEverywhere(ctx context.Context, id lockID, targets []keys.
 		return // TakeUp has released it
 	}
 	defer m.locks.forget(id)
+	request := unlockRequest{id, m.cfg.Clock.Now()}
 	var wg sync.WaitGroup
 	for _, to := range m.cfg.AddLive(slices.Clone(targets)) {
 		wg.Go(func() {
-			if _, err := peer.Call[peer.None](ctx, m.cfg.Call, to, callUnlock, id); err != nil && ctx.Err() == nil && !m.cfg.Silent(to) {
+			if _, err := peer.Call[peer.None](ctx, m.cfg.Call, to, callUnlock, request); err != nil && ctx.Err() == nil && !m.cfg.Silent(to) {
 				m.cfg.Logger.Warn("another node was not told of the end of a schema change, so it keeps the table locked until it asks", "other", to, "table", id.Table, "error", err)
 			}
 		})

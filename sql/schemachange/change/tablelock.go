@@ -212,7 +212,7 @@ func (e *Node) exclude(ctx context.Context, locks *catalog.Locks, r lockRequest)
 		locks.AddTableLock(held, e.lift)
 		return nil
 	}
-	held.Lock.Unlock()
+	held.Lock.Unlock(0)
 	if held.Lift != nil {
 		e.lift([]func(context.Context){held.Lift})
 	}
