@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -65,25 +66,33 @@ const releaseWait = 500 * time.Millisecond
 
 // AdoptUses begins the uses that a remote executor has had until the time ended. s is the catalog that the executor has used. AdoptUses returns
 // false if a table has another version now, or if a conflicting lock may have been granted since. The caller must then discard the executor's work.
+//
+// It begins all of the uses or none. The second run of the statement may wait for a lock before it needs the others, which could then cause a deadlock.
 func (l *Locks) AdoptUses(ctx context.Context, s *Snapshot, uses []Use, ended hlc.Timestamp) bool {
+	before := l.MarkUses()
 	for _, u := range uses {
-		t := Lockable(s.ByID(u.ID))
-		if t == nil || t.Version != u.Version || u.Mode >= useModes {
-			return false
-		}
-		if mode, used := l.use(t); used && mode >= u.Mode {
-			continue
-		}
-		if !l.tryBegin(t, u.Mode) && !l.beginAfterRelease(ctx, t, u.Mode) || t.rt.locks.blockedAfter(u.Mode, ended) {
+		if !l.adoptUse(ctx, s, u, ended) {
+			l.RollbackUses(before)
 			return false
 		}
 	}
 	return true
 }
 
-// beginAfterRelease is like tryBegin, but first waits up to releaseWait for the conflicting locks to end.
+func (l *Locks) adoptUse(ctx context.Context, s *Snapshot, u Use, ended hlc.Timestamp) bool {
+	t := Lockable(s.ByID(u.ID))
+	if t == nil || t.Version != u.Version || u.Mode >= useModes {
+		return false
+	}
+	if mode, used := l.use(t); used && mode >= u.Mode {
+		return true
+	}
+	return (l.tryBegin(t, u.Mode) || l.beginAfterRelease(ctx, t, u.Mode)) && !t.rt.locks.blockedAfter(u.Mode, ended)
+}
+
+// beginAfterRelease is like tryBegin, but first waits for the conflicting locks to end. It waits up to releaseWait, or l.Timeout if that is shorter.
 func (l *Locks) beginAfterRelease(ctx context.Context, t *Table, mode UseMode) bool {
-	ctx, cancel := context.WithTimeout(ctx, releaseWait)
+	ctx, cancel := context.WithTimeout(ctx, min(releaseWait, cmp.Or(l.Timeout, releaseWait)))
 	defer cancel()
 	err := t.rt.locks.unlocked.await(ctx, func() bool { return t.Superseded() || t.Admits(l, mode) })
 	return err == nil && l.tryBegin(t, mode)

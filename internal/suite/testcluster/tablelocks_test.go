@@ -519,3 +519,54 @@ func TestDeadlockAtRemoteExecutor(t *testing.T) {
 		require.Contains(t, []string{"SELECT 1", "40P01"}, called())
 	})
 }
+
+// TestDiscardedAnswerKeepsNoTable lets a table lock come while the answer of a remote executor is on its way. The statement starts again, and
+// waits for log. It must not keep the lock on a table that it would write only afterwards.
+func TestDiscardedAnswerKeepsNoTable(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, caller := remoteCalls(t)
+		const call = "DO 'BEGIN PERFORM append_count(); UPDATE other SET v = 1; END'"
+		exec(t, caller, "BEGIN")
+		exec(t, caller, call)
+		exec(t, caller, "ROLLBACK; BEGIN")
+		locker := connect(t, c, 1)
+		c.Net.Slow(cluster.HostName(2), cluster.HostName(gatewayNode), 200*time.Millisecond)
+		var wg sync.WaitGroup
+		defer wg.Wait()
+		wg.Go(func() {
+			_, err := caller.Exec(t.Context(), call)
+			assert.NoError(t, err)
+		})
+		time.Sleep(20 * time.Millisecond)
+		exec(t, locker, "BEGIN; LOCK log IN SHARE MODE")
+		time.Sleep(3 * time.Second)
+		_, err := locker.Exec(t.Context(), "LOCK other IN SHARE MODE; COMMIT")
+		assert.NoError(t, err)
+	})
+}
+
+// TestLockTimeoutBehindAnswer checks that a gateway obeys lock_timeout while it waits to take over the tables of a remote executor.
+func TestLockTimeoutBehindAnswer(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, caller := remoteCalls(t)
+		holder, locker := connect(t, c, 1), connect(t, c, 3)
+		exec(t, holder, "BEGIN; UPDATE gate SET v = 1")
+		exec(t, caller, "BEGIN; SET LOCAL lock_timeout = '50ms'")
+		start := time.Now()
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			time.Sleep(10 * time.Millisecond)
+			_, err := locker.Exec(t.Context(), "BEGIN; LOCK other")
+			assert.NoError(t, err)
+		})
+		wg.Go(func() {
+			time.Sleep(30 * time.Millisecond)
+			_, err := holder.Exec(t.Context(), "COMMIT")
+			assert.NoError(t, err)
+		})
+		_, err := caller.Exec(t.Context(), "SELECT append_count()")
+		assert.Equal(t, "55P03", SQLState(err))
+		assert.Less(t, time.Since(start), 200*time.Millisecond)
+		wg.Wait()
+	})
+}
