@@ -383,7 +383,8 @@ func (a *agent) conclude() error {
 		return err
 	}
 	r.uses, r.usedUntil = s.Txn.Catalog.Locks.AppendUses(nil), s.Node.Clock.Now()
-	if err := s.Txn.Catalog.Check(); err != nil { // a table lock does not wait for a node that has lost its catalog lease
+	// A table lock does not wait for a node without a catalog lease. So the lease must be valid now, and must have had no gap.
+	if err := cmp.Or(s.Node.Catalog.Check(), s.Txn.Catalog.Check()); err != nil {
 		return err
 	}
 	r.status = finished

@@ -570,3 +570,29 @@ func TestLockTimeoutBehindAnswer(t *testing.T) {
 		wg.Wait()
 	})
 }
+
+// TestExecutorWithoutCatalogLease leaves a remote executor only a slow link to its gateway, so that its node loses the catalog lease. LOCK TABLE
+// does not wait for such a node. The gateway must not use the answer.
+func TestExecutorWithoutCatalogLease(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, caller := remoteCalls(t)
+		exec(t, caller, `CREATE FUNCTION slow_count(seconds int) RETURNS void LANGUAGE plpgsql AS
+			'BEGIN INSERT INTO log SELECT count(*) FROM log; PERFORM pg_sleep(seconds); END'`)
+		for range 5 {
+			exec(t, caller, "BEGIN; SELECT slow_count(0); ROLLBACK")
+		}
+		locker := connect(t, c, 1)
+		exec(t, caller, "BEGIN")
+		called := blocked(t, caller, "SELECT slow_count(20)")
+		executor, gateway := cluster.HostName(2), cluster.HostName(gatewayNode)
+		c.Net.Partition([]string{executor}, []string{cluster.HostName(1), cluster.HostName(3)})
+		c.Net.Slow(executor, gateway, 800*time.Millisecond)
+		c.Net.Slow(gateway, executor, 800*time.Millisecond)
+		time.Sleep(12 * time.Second)
+		atOnce(t, locker, "BEGIN; LOCK log IN SHARE ROW EXCLUSIVE MODE; INSERT INTO log SELECT count(*) FROM log; COMMIT")
+		require.Equal(t, "SELECT 1", called())
+		exec(t, caller, "COMMIT")
+		c.Heal()
+		require.Equal(t, [][]string{{"0"}, {"1"}}, exec(t, locker, "SELECT n FROM log ORDER BY n"))
+	})
+}
