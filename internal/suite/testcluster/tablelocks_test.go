@@ -596,3 +596,26 @@ func TestExecutorWithoutCatalogLease(t *testing.T) {
 		require.Equal(t, [][]string{{"0"}, {"1"}}, exec(t, locker, "SELECT n FROM log ORDER BY n"))
 	})
 }
+
+// TestTablesOfRemotePart lets the check of a domain read a table, in a part of a plan that would otherwise run on another node. The transaction
+// must keep its lock on that table.
+func TestTablesOfRemotePart(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, reader := withGatewayNode(t, cluster.Options{})
+		exec(t, reader, `CREATE TABLE a AS SELECT generate_series(1, 5000) v; CREATE TABLE b AS TABLE a; CREATE TABLE bound AS SELECT 0 AS v; ANALYZE;
+			CREATE FUNCTION allowed(x int) RETURNS bool STABLE LANGUAGE plpgsql AS 'BEGIN RETURN x > 1 OR x > (SELECT v FROM bound); END';
+			CREATE DOMAIN checked AS int CHECK (allowed(VALUE))`)
+		replicated(t, c, 2)
+		splitBefore(t, c, "a")
+		b := splitBefore(t, c, "b")
+		moveAllLeases(t, c, 1)
+		moveLease(t, c, b, 2)
+		const query = "SELECT sum(v) FROM a UNION ALL SELECT sum(v::checked) FROM b"
+		exec(t, reader, "BEGIN; SET LOCAL spanlite.remote_execution = off; "+query+"; COMMIT") // finds the leaseholders
+		exec(t, reader, "BEGIN; INSERT INTO a VALUES (1)")                                     // otherwise a follower would run the whole query
+		require.Contains(t, exec(t, reader, "EXPLAIN SELECT sum(v) FROM a UNION ALL SELECT sum(v) FROM b"), []string{"        Runs On: n2"})
+		exec(t, reader, query)
+		_, err := connect(t, c, 1).Exec(t.Context(), "BEGIN; LOCK bound NOWAIT; COMMIT")
+		require.Equal(t, "55P03", SQLState(err))
+	})
+}
