@@ -23,7 +23,7 @@ import (
 //	AdoptUses          <─────────────┘
 //
 // Neither check has seen the other transaction's rows, so the gateway must discard the answer. It finds this case by comparing G with E. The
-// holder gets its lock only after a reply from the executor's node, and each message carries the sender's clock. So G is above E if the lock
+// holder gets its lock only after a reply from the executor's node, which carries the clock of that node. So G is above E if the lock
 // came after the use. If the lock came before the use, the executor has received its release, and G is below E.
 
 // Use is the use of a relation, for another node.

@@ -70,7 +70,7 @@ func (m *Manager) awaitUsers(ctx context.Context, users catalog.Users, w catalog
 	}
 	err := t.AwaitUsers(ctx, users, w)
 	deadlock, _ := errors.AsType[*kv.DeadlockError](err)
-	return lockReply{Drained: err == nil, Deadlock: deadlock, Yield: errors.Is(err, catalog.ErrBusy)}
+	return lockReply{Drained: err == nil, Now: m.cfg.Clock.Stamp(), Deadlock: deadlock, Yield: errors.Is(err, catalog.ErrBusy)}
 }
 
 // lockTable enforces another node's schema lock on this node, by locking the table locally. It does nothing if this node's catalog does not
@@ -113,7 +113,7 @@ func (m *Manager) watch(src *lease.Source, k *keptLock) {
 			stands, err = m.isPrepared(ctx, k.id.Txn)
 		}
 		if err == nil && !stands {
-			err = m.lift(ctx, src, k.id, m.cfg.Clock.Now())
+			err = m.lift(ctx, src, k.id, m.latest())
 		}
 		cancel()
 		if err != nil && k.ctx.Err() == nil {
@@ -131,6 +131,9 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID, heldAt
 	m.release(id, heldAt)
 	return nil
 }
+
+// latest returns an upper bound on the clocks of all nodes. It stands for the time of a lock whose release does not carry the owner's clock.
+func (m *Manager) latest() hlc.Timestamp { return m.cfg.Clock.Now().Add(m.cfg.Clock.Width()) }
 
 // release releases a schema lock of another node. This node's catalog snapshot must already contain the schema changes of the transaction
 // that held the lock.
@@ -168,7 +171,7 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	}
 	m.catalog.Forget(req.Txn)
 	for _, id := range m.locks.keptFor(req.Txn) {
-		m.release(id, m.cfg.Clock.Now())
+		m.release(id, m.latest())
 	}
 	return lockReply{Drained: true}, nil
 }
@@ -177,7 +180,11 @@ func (m *Manager) handleUnlock(ctx context.Context, req unlockRequest) (peer.Non
 	if !m.serving.Load() {
 		return peer.None{}, nil
 	}
-	return peer.None{}, m.lift(ctx, m.catalog, req.lockID, req.HeldAt)
+	heldAt := hlc.Timestamp(req.HeldAt)
+	if m.cfg.Clock.Receive(req.HeldAt) != nil { // the owner's clock is wrong
+		heldAt = m.latest()
+	}
+	return peer.None{}, m.lift(ctx, m.catalog, req.lockID, heldAt)
 }
 
 // handleDrained lets another node wait until this node's transactions that use a table have ended. It waits for at most drainWait. Normally

@@ -50,6 +50,9 @@ type lockReply struct {
 	Starting bool `json:"starting,omitempty"`
 	// Drained is true if the transactions for which the caller waits have ended.
 	Drained bool `json:"drained"`
+	// Now is the node's clock after these transactions have ended, or 0. Calls carry no clock of their own, and the grant of a lock must have a
+	// later timestamp than the uses before it (catalog.Locks.AdoptUses).
+	Now hlc.Stamp `json:"now,omitempty"`
 	// Yield is true if the table lock is part of a deadlock that can be resolved without an abort. The requesting node must then release
 	// the lock, let the blocked transactions proceed, and request it again.
 	Yield bool `json:"yield,omitempty"`
@@ -181,6 +184,9 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, table catalog.I
 		if deadline, ok := ctx.Deadline(); ok && !time.Now().Before(deadline) {
 			<-ctx.Done() // the call can notice the deadline before ctx does, which is no failure of the node
 		}
+		if err == nil && reply.Now != 0 {
+			err = m.cfg.Clock.Receive(reply.Now)
+		}
 		switch {
 		case err == nil && reply.Drained:
 			return nil
@@ -227,8 +233,8 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, table catalog.I
 // unlockRequest is the request of callUnlock.
 type unlockRequest struct {
 	lockID
-	// HeldAt is the owner's time before it has sent the first of these requests (catalog.TableLock.Unlock).
-	HeldAt hlc.Timestamp `json:"held_at"`
+	// HeldAt is the owner's clock before it has sent the first of these requests (catalog.TableLock.Unlock).
+	HeldAt hlc.Stamp `json:"held_at"`
 }
 
 // liftEverywhere releases a cluster-wide table lock that a schema change on this node has taken. It sends the release to the given nodes,
@@ -239,7 +245,7 @@ func (m *Manager) liftEverywhere(ctx context.Context, id lockID, targets []keys.
 		return // TakeUp has released it
 	}
 	defer m.locks.forget(id)
-	request := unlockRequest{id, m.cfg.Clock.Now()}
+	request := unlockRequest{id, m.cfg.Clock.Stamp()}
 	var wg sync.WaitGroup
 	for _, to := range m.cfg.AddLive(slices.Clone(targets)) {
 		wg.Go(func() {
