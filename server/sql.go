@@ -138,7 +138,7 @@ func (n *Node) openCatalog(ctx context.Context, l *sqllayer.Layer) (err error) {
 		Serializable: func(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
 			return l.Server.SerializableWriters(database, before)
 		},
-		Call: c.prober.Requests.Calls(c.Dialer.Call), AddLive: c.Peers.AddLive, Silent: p.upper.silent, Waits: &l.TableWaits,
+		Call: c.prober.Requests.Calls(p.upper.callDespiteDisk), AddLive: c.Peers.AddLive, Silent: p.upper.silent, Waits: &l.TableWaits,
 	})
 	l.SchemaLocks = schemaLocks
 	sqllayer.AnswerSchemaLocks(c.Calls, schemaLocks)

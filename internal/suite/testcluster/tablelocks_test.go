@@ -619,3 +619,25 @@ func TestTablesOfRemotePart(t *testing.T) {
 		require.Equal(t, "55P03", SQLState(err))
 	})
 }
+
+// TestTableLockBesideHangingDisk locks a table while the disk of another node hangs. That node keeps its catalog lease and serves its clients,
+// so it must get the lock, and the lock must not wait for the disk.
+func TestTableLockBesideHangingDisk(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		ddl, stalled := connect(t, c, 1), connect(t, c, 2)
+		exec(t, ddl, "CREATE TABLE t (id int)")
+		exec(t, stalled, "SET default_transaction_isolation = 'read committed'")
+		replicated(t, c, 2)
+		moveAllLeases(t, c, 1)
+		c.Stall(2)
+		defer c.Unstall(2)
+		time.Sleep(12 * time.Second)
+		atOnce(t, ddl, "BEGIN; LOCK t")
+		read := blocked(t, stalled, "TABLE t")
+		atOnce(t, ddl, "INSERT INTO t VALUES (1); COMMIT")
+		require.Equal(t, "SELECT 1", read())
+		atOnce(t, ddl, "ALTER TABLE t ADD w int")
+		atOnce(t, stalled, "SELECT w FROM t")
+	})
+}
