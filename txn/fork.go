@@ -58,7 +58,8 @@ func (f fork) ReadSpans(ctx context.Context, at Snapshot, pages []Page, opt Span
 func (f fork) Join() bool {
 	defer f.Discard()
 	t, m := f.t.parent, &f.t.meta
-	if t.status != statusOpen || m.ID != t.meta.ID || m.Epoch != t.meta.Epoch || m.ReadTS != t.meta.ReadTS || m.Seq != t.meta.Seq {
+	if t.status != statusOpen || m.ID != t.meta.ID || m.Epoch != t.meta.Epoch || m.ReadTS != t.meta.ReadTS || m.Seq != t.meta.Seq ||
+		t.mayHaveExpired() {
 		return false
 	}
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)

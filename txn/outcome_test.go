@@ -225,3 +225,35 @@ func TestFailedCommitStaysFailed(t *testing.T) {
 		require.Equal(t, err == nil, c.now("a", "b") == "a=x ", "%v", err)
 	}
 }
+
+// TestReadAfterUnnoticedAbort checks that a large transaction fails instead of missing its own writes, if another transaction has aborted
+// it and the range has already removed these writes.
+func TestReadAfterUnnoticedAbort(t *testing.T) {
+	ctx := context.Background()
+	c := newCluster(t, txn.Config{})
+	paused := txn.NewDB(txn.Config{Sender: c.dist, Clock: c.clock, Node: 2, BufferBytesMax: 100, HeartbeatInterval: 40 * time.Millisecond})
+	defer paused.Close()
+	tx := paused.Begin(committed)
+	defer tx.Close()
+	for i := range 20 {
+		require.NoError(t, write(ctx, tx, fmt.Sprintf("k%02d", i), "0123456789"))
+	}
+
+	// The heartbeats stop, as in a paused process. A writer of the same row then aborts the transaction.
+	id := tx.ID()
+	c.inject(func(_ *member, b *kv.Batch) fault {
+		if has(b, kv.OpHeartbeatTxn) && b.Txn.ID == id {
+			return loseBefore
+		}
+		return deliver
+	})
+	c.put("k00", "other")
+	r := c.ranges[0]
+	for len(r.Spills().All()) > 0 {
+		require.NoError(t, r.Send(ctx, &kv.Batch{RangeID: r.Desc().RangeID, Ops: []kv.Op{{Kind: kv.OpTidy, Key: key("a"), EndKey: key("z")}}}))
+	}
+	c.inject(nil)
+
+	_, err := read(ctx, tx, "k01")
+	require.ErrorAs(t, err, new(*kv.TxnAbortedError))
+}

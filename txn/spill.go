@@ -6,6 +6,7 @@ import (
 	"iter"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
@@ -280,6 +281,32 @@ func (b *writeBuffer) forgetWrites() {
 type heartbeat struct {
 	cancel context.CancelFunc
 	done   chan struct{}
+	meta   kv.TxnMeta
+	// confirmed is the hlc.Timestamp at which a recent heartbeat was sent that has found the record pending.
+	confirmed atomic.Uint64
+}
+
+// send sends one heartbeat, and notes its success. Only the first heartbeat may create the record.
+func (h *heartbeat) send(ctx context.Context, db *DB, first bool) error {
+	meta, now := h.meta, db.cfg.Clock.Now()
+	var sent hlc.Timestamp
+	if first {
+		sent = now
+	}
+	err := db.beat(ctx, &meta, sent)
+	if err == nil {
+		h.confirmed.Store(uint64(now))
+	}
+	return err
+}
+
+// mayHaveExpired reports whether the heartbeats have been missing for so long that another transaction may have aborted t. The ranges then
+// remove t's spilled versions and forget t. So a read can succeed without t's own writes, and its result needs a new heartbeat.
+//
+// The earliest abort comes after a quarter of participant.DefaultExpireAfter, which is 1.25 intervals, if this node seems to be dead.
+func (t *Txn) mayHaveExpired() bool {
+	h := t.heartbeat
+	return h != nil && t.db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > t.db.cfg.HeartbeatInterval*6/5
 }
 
 // firstBeatTries limits the attempts to send the first heartbeat, which creates the transaction record.
@@ -290,11 +317,11 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 	if t.heartbeat != nil {
 		return nil
 	}
-	meta := t.meta
-	meta.Anchor = keys.Clone(t.meta.Anchor)
-	meta.IgnoredSeqs = nil
+	h := &heartbeat{meta: t.meta, done: make(chan struct{})}
+	h.meta.Anchor = keys.Clone(t.meta.Anchor)
+	h.meta.IgnoredSeqs = nil
 	for try := 1; ; try++ {
-		err := t.db.beat(ctx, &meta, t.db.cfg.Clock.Now())
+		err := h.send(ctx, t.db, true)
 		if err == nil {
 			break
 		}
@@ -306,8 +333,7 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 		}
 	}
 	hctx, cancel := context.WithCancel(context.Background())
-	h := &heartbeat{cancel: cancel, done: make(chan struct{})}
-	t.heartbeat = h
+	h.cancel, t.heartbeat = cancel, h
 	db := t.db
 	go func() {
 		defer close(h.done)
@@ -319,8 +345,7 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 				return
 			case <-ticker.C:
 			}
-			m := meta
-			if err := db.beat(hctx, &m, 0); err != nil {
+			if err := h.send(hctx, db, false); err != nil {
 				// The transaction was aborted, so heartbeats are useless. The next request or the commit will find out.
 				if _, aborted := asAborted(err); aborted {
 					return
