@@ -295,3 +295,33 @@ func TestRowsAreLoggedOnce(t *testing.T) {
 	require.EqualValues(t, rows, c.ranges[0].Stats().Versions)
 	require.Less(t, c.ranges[0].group.logged.Load(), int64(rows*rowBytes*12/10))
 }
+
+// TestNoWriteLockAfterSpill checks that a lock for SELECT FOR UPDATE does not block uniqueness checks, even if it had to wait for a spilled
+// version.
+func TestNoWriteLockAfterSpill(t *testing.T) {
+	ctx := context.Background()
+	c := newCluster(t, txn.Config{BufferBytesMax: 100})
+	large, locker, inserter := c.db.Begin(committed), c.db.Begin(committed), c.db.Begin(committed)
+	defer large.Close()
+	defer locker.Close()
+	defer inserter.Close()
+	for i := range 20 {
+		require.NoError(t, write(ctx, large, fmt.Sprintf("k%02d", i), "0123456789"))
+	}
+	locked := make(chan error, 1)
+	go func() {
+		_, _, err := locker.Get(ctx, key("k00"), txn.Locking{Strength: kv.LockNoKeyUpdate, NoWrite: true})
+		locked <- err
+	}()
+	time.Sleep(50 * time.Millisecond) // if the locker is not waiting yet, the test passes without checking anything
+
+	// The locks in memory can end before the range has stored the outcome. The locker then has the lock, and meets the version again.
+	meta := *large.Meta()
+	require.NoError(t, c.dist.Send(ctx, &kv.Batch{Txn: &meta, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("k00")}}}))
+	time.Sleep(50 * time.Millisecond)
+	require.NoError(t, large.Commit(ctx))
+	require.NoError(t, <-locked)
+
+	reads := readsOf(txn.Locking{Strength: kv.LockUpdate, IfAbsent: true, Wait: kv.WaitError}, "k00")
+	require.NoError(t, inserter.ReadKeys(ctx, txn.Snapshot{}, reads, txn.KeyOptions{}))
+}

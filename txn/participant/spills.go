@@ -159,7 +159,11 @@ func (p *Participant) passSpilledLock(req *replica.Request, c *mvcc.Cursor, o *k
 	// check of an INSERT, and the other transaction is only updating the row. The key then exists whether that transaction commits or not,
 	// and a uniqueness check does not lock an existing key (lockIfAbsent). The check only waits for the writer, below.
 	if !o.IfAbsent || l.Strength == kv.LockUpdate {
-		if granted, err := p.locks.Acquire(&st.waiter, key, t, strength, o.Seq, wait); !granted {
+		acquire := p.locks.Acquire
+		if o.NoWrite {
+			acquire = p.locks.AcquireNoWrite
+		}
+		if granted, err := acquire(&st.waiter, key, t, strength, o.Seq, wait); !granted {
 			st.waiting = err == nil
 			return false, err
 		}
