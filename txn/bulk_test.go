@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -298,7 +299,9 @@ func TestRowsAreLoggedOnce(t *testing.T) {
 
 // TestNoWriteLockAfterSpill checks that a lock for SELECT FOR UPDATE does not block uniqueness checks, even if it had to wait for a spilled
 // version.
-func TestNoWriteLockAfterSpill(t *testing.T) {
+func TestNoWriteLockAfterSpill(t *testing.T) { synctest.Test(t, testNoWriteLockAfterSpill) }
+
+func testNoWriteLockAfterSpill(t *testing.T) {
 	ctx := context.Background()
 	c := newCluster(t, txn.Config{BufferBytesMax: 100})
 	large, locker, inserter := c.db.Begin(committed), c.db.Begin(committed), c.db.Begin(committed)
@@ -313,12 +316,12 @@ func TestNoWriteLockAfterSpill(t *testing.T) {
 		_, _, err := locker.Get(ctx, key("k00"), txn.Locking{Strength: kv.LockNoKeyUpdate, NoWrite: true})
 		locked <- err
 	}()
-	time.Sleep(50 * time.Millisecond) // if the locker is not waiting yet, the test passes without checking anything
+	synctest.Wait()
 
 	// The locks in memory can end before the range has stored the outcome. The locker then has the lock, and meets the version again.
 	meta := *large.Meta()
 	require.NoError(t, c.dist.Send(ctx, &kv.Batch{Txn: &meta, Ops: []kv.Op{{Kind: kv.OpUnlock, Key: key("k00")}}}))
-	time.Sleep(50 * time.Millisecond)
+	synctest.Wait()
 	require.NoError(t, large.Commit(ctx))
 	require.NoError(t, <-locked)
 
