@@ -77,6 +77,9 @@
 // A new leaseholder does not know the earlier changes, so its cache counts every record as just changed. A request that was sent before the
 // lease began and would create a record is refused with kv.StaleCommitError. The coordinator then sends it again.
 //
+// A send time does not stop a coordinator that continues after a long pause, when OpGC has removed its ABORTED record. So the commit of a
+// large transaction and PREPARE TRANSACTION never create a record. Their first heartbeat has done so.
+//
 // # Outcomes
 //
 // A coordinator that has lost the answer to a commit must learn whether the commit has happened. So the log entry of a commit contains the

@@ -1,0 +1,70 @@
+package txn_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// In these tests, the node of a transaction pauses. Another transaction aborts it, and the ranges clean up before the node continues.
+
+// beginElsewhere begins a transaction on a node that seems dead to the ranges, and that sends no heartbeats in the background. Its write
+// buffer spills at bufferBytes, or at the default size if that is 0.
+func (c *cluster) beginElsewhere(bufferBytes int64) *txn.Txn {
+	db := txn.NewDB(txn.Config{Sender: c.dist, Clock: c.clock, Node: 2, BufferBytesMax: bufferBytes, HeartbeatInterval: time.Hour})
+	c.t.Cleanup(db.Close)
+	tx := db.Begin(committed)
+	c.t.Cleanup(tx.Close)
+	return tx
+}
+
+// abortAndForget lets two hours pass, and writes the key k, which aborts the transaction that has written it. It then removes the versions
+// and records of aborted transactions, as the queues of a store do.
+func (c *cluster) abortAndForget(k string) {
+	ctx := context.Background()
+	c.clock.Update(c.clock.Now().Add(2 * time.Hour))
+	c.put(k, "other")
+	threshold := c.clock.Now()
+	for _, r := range c.ranges {
+		d := r.Desc()
+		require.NoError(c.t, r.SetGCThreshold(ctx, threshold))
+		for _, op := range []kv.Op{{Kind: kv.OpTidy}, {Kind: kv.OpGC, GC: &kv.GCRequest{Threshold: threshold}}} {
+			op.Key, op.EndKey = d.Start, d.End
+			require.NoError(c.t, r.Send(ctx, &kv.Batch{RangeID: d.RangeID, Ops: []kv.Op{op}}))
+		}
+	}
+	c.clock.Update(c.clock.Now().Add(time.Second))
+}
+
+// TestCommitAfterRecordIsCollected checks that an aborted transaction cannot commit a part of its writes by creating a new record.
+func TestCommitAfterRecordIsCollected(t *testing.T) {
+	for name, test := range map[string]struct {
+		bufferBytes int64
+		prepare     bool
+	}{"large": {1, false}, "large prepared": {1, true}, "small prepared": {0, true}} {
+		t.Run(name, func(t *testing.T) {
+			ctx, c := t.Context(), newCluster(t, txn.Config{}, "m")
+			tx := c.beginElsewhere(test.bufferBytes)
+			require.NoError(t, errors.Join(write(ctx, tx, "a", "x"), write(ctx, tx, "z", "x")))
+			var err error
+			if !test.prepare {
+				c.abortAndForget("z")
+				err = tx.Commit(ctx)
+			} else {
+				err = tx.Prepare(ctx, nil, func(context.Context, kv.TxnID, keys.Key) error {
+					c.abortAndForget("z")
+					return nil
+				})
+			}
+			require.ErrorAs(t, err, new(*kv.TxnAbortedError))
+			require.Equal(t, "z=other ", c.now("a", "zz"))
+		})
+	}
+}
