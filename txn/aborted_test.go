@@ -3,6 +3,7 @@ package txn_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -64,6 +65,44 @@ func TestCommitAfterRecordIsCollected(t *testing.T) {
 				})
 			}
 			require.ErrorAs(t, err, new(*kv.TxnAbortedError))
+			require.Equal(t, "z=other ", c.now("a", "zz"))
+		})
+	}
+}
+
+// pausingSender calls pause before it returns the answer to the first commit request.
+type pausingSender struct {
+	kv.Sender
+	pause func()
+}
+
+func (s pausingSender) Send(ctx context.Context, b *kv.Batch) error {
+	err := s.Sender.Send(ctx, b)
+	if err == nil && has(b, kv.OpEndTxn) && has(b, kv.OpPut) {
+		s.pause()
+	}
+	return err
+}
+
+// TestSecondStagingAfterRecordIsCollected pauses a parallel commit before it moves its STAGING record to the timestamp of a late intent.
+func TestSecondStagingAfterRecordIsCollected(t *testing.T) {
+	for name, opts := range map[string]txn.Options{"read committed": committed, "serializable": serializable} {
+		t.Run(name, func(t *testing.T) {
+			ctx, c := t.Context(), newCluster(t, txn.Config{}, "m")
+			db := txn.NewDB(txn.Config{Sender: pausingSender{c.dist, func() { c.abortAndForget("z") }}, Clock: c.clock, Node: 2})
+			defer db.Close()
+			tx := db.Begin(opts)
+			defer tx.Close()
+			require.NoError(t, errors.Join(write(ctx, tx, "a", "x"), write(ctx, tx, "z", "x")))
+			var read atomic.Bool
+			c.inject(func(r *member, b *kv.Batch) fault {
+				if r == c.ranges[1] && has(b, kv.OpPut) && !read.Swap(true) {
+					c.clock.Update(c.clock.Now().Add(time.Millisecond))
+					c.now("z", "zz") // the intent must be written above this read
+				}
+				return deliver
+			})
+			require.Error(t, tx.Commit(ctx))
 			require.Equal(t, "z=other ", c.now("a", "zz"))
 		})
 	}

@@ -403,7 +403,13 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 			if kv.IsAmbiguous(err) {
 				return m.recover(ctx, err)
 			}
-			if _, stale := errors.AsType[*kv.StaleCommitError](err); stale && m.renew() {
+			_, stale := errors.AsType[*kv.StaleCommitError](err)
+			if stale && len(b.Ops) <= n {
+				// The batch only moves the STAGING record, but the record is gone. So another transaction has decided it, and may have
+				// removed the intents. A new record would count as committed without them.
+				return m.recover(ctx, &kv.AmbiguousError{Cause: err})
+			}
+			if stale && m.renew() {
 				// The range has refused to create the transaction record, because its lease began after this commit request was sent. The
 				// new leaseholder cannot tell such a request from a delayed copy of an old one. So send the whole batch again, with a new
 				// send time. This is safe, because a range does not write an intent twice.

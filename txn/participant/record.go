@@ -124,7 +124,11 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 		// If another node commits on behalf of the gateway (end.Memo is set), only the send time decides. The gateway must be able to
 		// cancel such a commit (txn.CommitPermit). If a recent snapshot were enough, the other node could evade the cancellation by moving
 		// its snapshot forward. It cannot change the send time.
-		if !e.mayCreate(t, end.SentAt) || end.Memo != nil && !e.mayCreate(&kv.TxnMeta{ID: t.ID}, end.SentAt) {
+		//
+		// The same holds for a parallel commit. Its coordinator may move the snapshot and write the STAGING record again, with the old send
+		// time and without the intents. That request must not replace a record that was aborted and removed in between.
+		bySendTime := end.Memo != nil || len(end.InFlight) > 0 && end.SentAt != 0
+		if !e.mayCreate(t, end.SentAt) || bySendTime && !e.mayCreate(&kv.TxnMeta{ID: t.ID}, end.SentAt) {
 			return &kv.StaleCommitError{ID: t.ID}
 		}
 		// A large or preparing transaction has created its record with a heartbeat, before its first write. So it has been aborted, and
