@@ -107,3 +107,24 @@ func TestSecondStagingAfterRecordIsCollected(t *testing.T) {
 		})
 	}
 }
+
+// TestOwnWritesAfterUnnoticedAbort checks that a large transaction fails instead of learning that it has not written one of its rows.
+func TestOwnWritesAfterUnnoticedAbort(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	tx := c.beginElsewhere(1)
+	require.NoError(t, errors.Join(write(ctx, tx, "a", "x"), write(ctx, tx, "b", "x")))
+	c.abortAndForget("a")
+	_, err := tx.OwnWrites(ctx, key("b"), 0)
+	require.ErrorAs(t, err, new(*kv.TxnAbortedError))
+}
+
+// TestBulkInsertAfterUnnoticedAbort checks that a large INSERT does not succeed with a key that its transaction has inserted before.
+func TestBulkInsertAfterUnnoticedAbort(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	tx := c.beginElsewhere(1)
+	require.NoError(t, errors.Join(write(ctx, tx, "a", "x"), write(ctx, tx, "b", "x")))
+	c.abortAndForget("a")
+	c.newLease("b") // the previous leaseholder remembers the abort
+	err := errors.Join(tx.Write(ctx, bulkClaim(key("b"), []byte("again"))), tx.VerifyClaims(ctx))
+	require.ErrorAs(t, err, new(*kv.TxnAbortedError))
+}

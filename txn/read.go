@@ -179,8 +179,8 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 	b.LocalReplica = plain && leased && !b.AnyReplica
 	err := t.db.cfg.Sender.Send(ctx, b)
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
-	if err == nil && t.mayHaveExpired() {
-		err = t.heartbeat.send(ctx, t.db, false)
+	if err == nil {
+		err = t.checkNotExpired(ctx)
 	}
 	if err == nil && !plain {
 		t.stored.noteCrowd(b.Ops)

@@ -192,9 +192,12 @@ func (t *Txn) OwnWrites(ctx context.Context, key []byte, since uint32) (spilled 
 		b := t.extraBatch(1)
 		b.Ops[0] = kv.Op{Kind: kv.OpQueryWrites, Key: key}
 		if err = t.bulk.awaitSpill(ctx); err == nil {
-			err = t.failed(t.db.cfg.Sender.Send(ctx, b))
+			err = t.db.cfg.Sender.Send(ctx, b)
 		}
-		spilled = b.Ops[0].OwnWrites()
+		if err == nil {
+			err = t.checkNotExpired(ctx)
+		}
+		spilled, err = b.Ops[0].OwnWrites(), t.failed(err)
 	}
 	w, _ := t.buf.get(key)
 	return spilled.Then(w.ownWrites()), err

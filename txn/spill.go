@@ -121,6 +121,11 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 	if err := t.reading(Snapshot{}).checkInserted(ctx, ops); err != nil {
 		return err
 	}
+	if t.bulk.by != nil { // the ranges have searched for duplicates, also among the transaction's own versions
+		if err := t.checkNotExpired(ctx); err != nil {
+			return t.failed(err)
+		}
+	}
 	// Remove from the transaction's list the in-memory locks that the stored writes have replaced, since each stored write now locks its
 	// key itself. The commit need not verify these locks, because the leaseholders have done so with the writes.
 	written := writeFinder{writes: ops}
@@ -307,6 +312,15 @@ func (h *heartbeat) send(ctx context.Context, db *DB, first bool) error {
 func (t *Txn) mayHaveExpired() bool {
 	h := t.heartbeat
 	return h != nil && t.db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > t.db.cfg.HeartbeatInterval*6/5
+}
+
+// checkNotExpired must follow each request whose answer depends on t's spilled versions. If t may have been aborted, it sends a heartbeat,
+// and returns its error.
+func (t *Txn) checkNotExpired(ctx context.Context) error {
+	if !t.mayHaveExpired() {
+		return nil
+	}
+	return t.heartbeat.send(ctx, t.db, false)
 }
 
 // firstBeatTries limits the attempts to send the first heartbeat, which creates the transaction record.
