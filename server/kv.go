@@ -78,6 +78,7 @@ func openKV(nw *network, tracer tracing.Tracer) (_ *kvLayer, err error) {
 		return nil, err
 	}
 	c.Peers = &peer.Set{Self: c.Identity.Node, Registry: c.Registry, Send: c.Dialer.Call}
+	c.SessionPeers = &peer.Set{Self: c.Identity.Node, Registry: c.Registry, Send: c.Dialer.CallUnfit, Silent: p.upper.silent}
 	p.upper.peers.Store(c.Peers)
 	for _, r := range nw.entry.Admitted { // the node that has admitted this one has just heard them
 		if r.Node != c.Identity.Node {

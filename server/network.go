@@ -86,7 +86,7 @@ func openNetwork(p *process, d *disk) *network {
 	nw.dialer = rpc.NewDialer(rpc.Config{
 		Clock: d.clock, Credentials: clientCreds, Dial: socket.Dialer(p.cfg.Network.Dial), Codec: nw.scans.Codec(),
 		Identity: func() storage.Identity { return nw.entry.Identity }, Nodes: p.upper.otherNodes,
-		Silent: p.upper.silent, Impaired: p.upper.impaired, SickFor: p.upper.sickFor,
+		Silent: p.upper.silent, Impaired: p.upper.impaired, SickFor: p.upper.sickFor, Unfit: p.upper.unfit,
 		Resolve: nw.roster.NodeAddr, Ticket: nw.roster.NodeTicket,
 	})
 	nw.entry = membership.NewEntry(membership.EntryConfig{

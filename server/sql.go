@@ -46,7 +46,7 @@ import (
 func (n *Node) openSQL(ctx context.Context) (_ *sqllayer.Layer, err error) {
 	p, c := n.proc, n.kv
 	l := &sqllayer.Layer{Cluster: c.View, Journal: p.logs.Journal, Audit: n.trail.Log, Wakeups: wakeup.New(c.Peers), TableWaits: sqllayer.TableWaits{Graph: c.Graph}}
-	l.Census = census.New(c.Peers, c.Clock, func() census.Counts { return l.Server.LimitedSessions() })
+	l.Census = census.New(c.SessionPeers, c.Clock, func() census.Counts { return l.Server.LimitedSessions() })
 	if l.Secrets, err = n.openSecrets(); err != nil {
 		return nil, err
 	}
@@ -138,7 +138,7 @@ func (n *Node) openCatalog(ctx context.Context, l *sqllayer.Layer) (err error) {
 		Serializable: func(database catalog.ID, before hlc.Timestamp) []kv.TxnMeta {
 			return l.Server.SerializableWriters(database, before)
 		},
-		Call: c.prober.Requests.Calls(p.upper.callDespiteDisk), AddLive: c.Peers.AddLive, Silent: p.upper.silent, Waits: &l.TableWaits,
+		Call: c.prober.Requests.Calls(c.Dialer.CallUnfit), AddLive: c.Peers.AddLive, Silent: p.upper.silent, Waits: &l.TableWaits,
 	})
 	l.SchemaLocks = schemaLocks
 	sqllayer.AnswerSchemaLocks(c.Calls, schemaLocks)

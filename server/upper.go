@@ -65,14 +65,10 @@ func (u *upper) impaired(node keys.NodeID) bool {
 	return ok && stores.StoreImpaired(id)
 }
 
-// callDespiteDisk is like rpc.Dialer.Call, but also reaches a node whose disk hangs. The Dialer treats such a node as dead, although it keeps its
-// catalog lease and serves its clients. Schema changes would otherwise wait until the disk recovers.
-func (u *upper) callDespiteDisk(ctx context.Context, node keys.NodeID, name string, payload []byte) ([]byte, error) {
-	dialer := u.kv.Load().Dialer
-	if u.silent(node) && u.impaired(node) {
-		return dialer.CallSilent(ctx, node, name, payload)
-	}
-	return dialer.Call(ctx, node, name, payload)
+// unfit reports whether another node is impaired or sick, but still sends heartbeats. Such a node can keep its catalog lease and serve its
+// clients.
+func (u *upper) unfit(node keys.NodeID) bool {
+	return (u.impaired(node) || u.sickFor(node) > 0) && u.kv.Load().SeemsLive(node)
 }
 
 // sickFor returns for how long another node has been judged abnormally slow, or zero.

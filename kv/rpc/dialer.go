@@ -38,6 +38,9 @@ const (
 	numClasses
 )
 
+// classUnfit is the connection of Dialer.CallUnfit. It carries no batches, and is never relayed.
+const classUnfit = numClasses
+
 // Config configures a Dialer.
 type Config struct {
 	// Clock is the node's clock. Required.
@@ -76,6 +79,9 @@ type Config struct {
 	// but may learn of this very late. Until then, it answers pings, and waits for writes that it can no longer replicate. So the Dialer
 	// fails the requests that still wait for the node after its leases have moved. May be nil.
 	SickFor func(keys.NodeID) time.Duration
+	// Unfit reports whether a node still sends heartbeats, although it is impaired or sick. Such a node may be silent (Config.Silent) and
+	// yet serve its own clients, so Dialer.CallUnfit reaches it. May be nil.
+	Unfit func(keys.NodeID) bool
 	// Nodes returns the nodes that the Dialer may ask to forward a message to a node that it cannot reach itself. May be nil.
 	Nodes func() []keys.NodeID
 	// CallTimeout limits calls whose context has no deadline. Default 30 s.
@@ -189,7 +195,7 @@ func (d *Dialer) conn(node keys.NodeID, class Class) (*conn, error) {
 		return nil, ErrClosed
 	case c.usable(addr, ticket):
 		return c, nil
-	case d.silent(node):
+	case d.silentFor(k):
 		return nil, errSilent
 	}
 	d.mu.Lock()
@@ -224,6 +230,14 @@ func (d *Dialer) Suspect() {
 
 // silent reports whether the heartbeats of a node have stopped.
 func (d *Dialer) silent(node keys.NodeID) bool { return d.cfg.Silent != nil && d.cfg.Silent(node) }
+
+// unfit reports whether a node is impaired or sick, but still sends heartbeats.
+func (d *Dialer) unfit(node keys.NodeID) bool { return d.cfg.Unfit != nil && d.cfg.Unfit(node) }
+
+// silentFor reports whether a connection must treat its node as dead.
+func (d *Dialer) silentFor(k connKey) bool {
+	return d.silent(k.node) && (k.class != classUnfit || !d.unfit(k.node))
+}
 
 // waiter is a goroutine that waits for a connection to a node, or for the answer to a call.
 type waiter struct {
@@ -341,6 +355,20 @@ func (d *Dialer) Call(ctx context.Context, node keys.NodeID, name string, payloa
 	return d.invoke(ctx, c.cc, node, node.String(), name, payload)
 }
 
+// CallUnfit is like Call, but also reaches a node that counts as dead only because its disk hangs or it is slow (Config.Unfit). The handler
+// must need neither the disk nor a lease of that node.
+func (d *Dialer) CallUnfit(ctx context.Context, node keys.NodeID, name string, payload []byte) ([]byte, error) {
+	if !d.silent(node) || !d.unfit(node) {
+		return d.Call(ctx, node, name, payload)
+	}
+	c, err := d.conn(node, classUnfit)
+	if err != nil {
+		return nil, &CallError{Target: node.String(), Cause: err}
+	}
+	// Pass no node to invoke, or the monitor would cancel the call. If the node dies, the monitor closes the connection.
+	return d.invoke(d.outgoing(ctx, node), c.cc, 0, node.String(), name, payload)
+}
+
 // CallAddr is like Call, but reaches the node at addr over a temporary connection. A node uses it while it does not know the cluster's
 // nodes yet, for example to join.
 func (d *Dialer) CallAddr(ctx context.Context, addr, name string, payload []byte) ([]byte, error) {
@@ -438,15 +466,15 @@ func (d *Dialer) probeEvery() time.Duration { return max(d.cfg.SilentAfter/20, t
 // probe checks all connections. It also cancels the calls and connection attempts that wait for nodes whose heartbeats have stopped.
 func (d *Dialer) probe(now time.Time) {
 	d.mu.Lock()
-	all := slices.Collect(maps.Values(d.mu.conns))
+	all := maps.Clone(d.mu.conns)
 	waiting := slices.Collect(maps.Keys(d.mu.waiting))
 	d.mu.Unlock()
-	for _, c := range all {
+	for k, c := range all {
 		if _, ok := d.cfg.Resolve(c.node); !ok {
 			d.forget(c)
 			continue
 		}
-		silent := d.silent(c.node)
+		silent := d.silentFor(k)
 		c.watch(now, silent, silent && d.cfg.Impaired != nil && d.cfg.Impaired(c.node))
 	}
 	for _, w := range waiting {

@@ -43,6 +43,9 @@ type View struct {
 	Registry *liveness.Registry
 	Roster   *roster.Roster
 	Peers    *peer.Set
+	// SessionPeers is for calls about sessions and their transactions. It also reaches the nodes that get no other work from this node, but
+	// may still serve their own clients: those with a hanging disk, slow ones, and those behind a broken link.
+	SessionPeers *peer.Set
 	// Calls answers the RPCs of other nodes, and Dialer sends this node's RPCs. Stranger is a second dialer, for nodes that may belong to
 	// another cluster. It sends no cluster id, so such nodes do not reject its calls.
 	Calls            *rpc.Service

@@ -13,6 +13,9 @@ type Set struct {
 	Self     keys.NodeID
 	Registry *liveness.Registry
 	Send     Transport[keys.NodeID]
+	// Silent reports whether the heartbeats of a node have stopped. If it is not nil, such a node counts as live, because perhaps only its
+	// link to this node is broken. Send then reaches it through other nodes, or fails after a round trip.
+	Silent func(keys.NodeID) bool
 }
 
 // Others returns the other nodes whose status satisfies a condition.
@@ -36,7 +39,8 @@ func (p *Set) LiveWithData() []keys.NodeID {
 // AddLive adds the other live nodes to a list.
 func (p *Set) AddLive(out []keys.NodeID) []keys.NodeID {
 	for _, s := range p.Registry.Snapshot() {
-		if s.Node != p.Self && s.Alive && s.State != liveness.Decommissioned && !slices.Contains(out, s.Node) {
+		live := s.Alive || p.Silent != nil && p.Silent(s.Node)
+		if s.Node != p.Self && live && s.State != liveness.Decommissioned && !slices.Contains(out, s.Node) {
 			out = append(out, s.Node)
 		}
 	}

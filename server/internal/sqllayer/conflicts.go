@@ -23,7 +23,7 @@ const (
 
 // DescribeTxn implements host.Cluster.
 func (l *Layer) DescribeTxn(ctx context.Context, node keys.NodeID, id kv.TxnID) (*observe.TxnInfo, error) {
-	return peer.Call[*observe.TxnInfo](ctx, l.Cluster.Dialer.Call, node, callTxnDescribe, id)
+	return peer.Call[*observe.TxnInfo](ctx, l.Cluster.Dialer.CallUnfit, node, callTxnDescribe, id)
 }
 
 // TxnInfo asks the node that coordinates a transaction (its gateway) to describe it. The result is empty if that node does not know the
@@ -40,7 +40,7 @@ func (l *Layer) TxnInfo(ctx context.Context, gateway keys.NodeID, id kv.TxnID) o
 
 // Committer implements host.Cluster.
 func (l *Layer) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnInfo, error) {
-	list := peer.Gather(ctx, l.Cluster.Peers, []observe.TxnInfo(nil), callCommitter, ts)
+	list := peer.Gather(ctx, l.Cluster.SessionPeers, []observe.TxnInfo(nil), callCommitter, ts)
 	if len(list) != 1 {
 		return nil, nil // no node remembers it, or several transactions have committed at ts
 	}
@@ -49,7 +49,7 @@ func (l *Layer) Committer(ctx context.Context, ts hlc.Timestamp) (*observe.TxnIn
 
 // Conflicts returns the recent transaction conflicts that the nodes remember, oldest first. It skips nodes that do not answer.
 func (l *Layer) Conflicts(ctx context.Context) ([]observe.ConflictInfo, error) {
-	list := peer.Gather(ctx, l.Cluster.Peers, l.Server.Observer().Conflicts(), callConflicts, peer.None{})
+	list := peer.Gather(ctx, l.Cluster.SessionPeers, l.Server.Observer().Conflicts(), callConflicts, peer.None{})
 	slices.SortStableFunc(list, func(a, b observe.ConflictInfo) int { return a.At.Compare(b.At) })
 	return list, nil
 }
@@ -93,5 +93,5 @@ func (l *Layer) Waits(ctx context.Context) ([]observe.WaitInfo, error) {
 
 // AllWaits is like Waits, but leaves the PIDs zero.
 func (l *Layer) AllWaits(ctx context.Context) []observe.WaitInfo {
-	return peer.Gather(ctx, l.Cluster.Peers, localWaits(l.Cluster), callWaits, peer.None{})
+	return peer.Gather(ctx, l.Cluster.SessionPeers, localWaits(l.Cluster), callWaits, peer.None{})
 }

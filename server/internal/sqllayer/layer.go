@@ -123,7 +123,7 @@ func (l *Layer) MetricsHandler() http.Handler {
 // OldestSnapshot returns the session in the cluster whose snapshot holds back garbage collection the most, or nil. It ignores snapshots
 // older than SnapshotAgeMax, which are no longer protected. It skips nodes that do not answer.
 func (l *Layer) OldestSnapshot(ctx context.Context) *observe.Activity {
-	return retention.Oldest(peer.Gather(ctx, l.Cluster.Peers, l.Server.Activities(), callSessions, peer.None{}), l.Cluster.Clock.Date().Add(-l.SnapshotAgeMax()))
+	return retention.Oldest(peer.Gather(ctx, l.Cluster.SessionPeers, l.Server.Activities(), callSessions, peer.None{}), l.Cluster.Clock.Date().Add(-l.SnapshotAgeMax()))
 }
 
 // SnapshotAgeMax returns the setting spanlite.max_snapshot_age.

@@ -46,7 +46,7 @@ func (l *Layer) TxnOutcome(ctx context.Context, h txn.Handle) (host.TxnOutcome, 
 	if h.Gateway == l.Cluster.Identity.Node {
 		out, err = l.localOutcome(ctx, h.ID)
 	} else {
-		out, err = peer.CallWithin[host.TxnOutcome](ctx, gatewayTimeout, l.Cluster.Dialer.Call, h.Gateway, callTxnOutcome, h.ID)
+		out, err = peer.CallWithin[host.TxnOutcome](ctx, gatewayTimeout, l.Cluster.Dialer.CallUnfit, h.Gateway, callTxnOutcome, h.ID)
 	}
 	if err == nil && out.Outcome != txn.Forgotten {
 		return out, nil
@@ -79,7 +79,7 @@ const callNumberedTxn = "txn.numbered"
 
 // NumberedTxn implements host.Cluster.
 func (l *Layer) NumberedTxn(ctx context.Context, number txn.Number) (found *txn.Handle) {
-	peer.AskLive(ctx, l.Cluster.Peers, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
+	peer.AskLive(ctx, l.Cluster.SessionPeers, callNumberedTxn, number, func(h *txn.Handle) { found = cmp.Or(found, h) })
 	return found
 }
 
@@ -105,7 +105,7 @@ func (l *Layer) RunningAt(ctx context.Context, ts hlc.Timestamp) ([]txn.Number, 
 	group, ctx := errgroup.WithContext(ctx)
 	for i, to := range others {
 		group.Go(func() (err error) {
-			if lists[i], err = peer.CallWithin[[]txn.Number](ctx, peer.Timeout, l.Cluster.Dialer.Call, to, callRunningAt, ts); err != nil {
+			if lists[i], err = peer.CallWithin[[]txn.Number](ctx, peer.Timeout, l.Cluster.Dialer.CallUnfit, to, callRunningAt, ts); err != nil {
 				return fmt.Errorf("node %d: %w", to, err)
 			}
 			return nil

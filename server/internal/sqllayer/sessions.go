@@ -19,29 +19,29 @@ func (l *Layer) SubscribeListeners(ctx context.Context) bool { return l.Wakeups.
 
 // Sessions implements host.Cluster.
 func (l *Layer) Sessions(ctx context.Context) (all []observe.Activity) {
-	peer.AskLive(ctx, l.Cluster.Peers, callSessions, peer.None{}, func(reply []observe.Activity) { all = append(all, reply...) })
+	peer.AskLive(ctx, l.Cluster.SessionPeers, callSessions, peer.None{}, func(reply []observe.Activity) { all = append(all, reply...) })
 	return all
 }
 
 // AllSessions implements host.Cluster.
 func (l *Layer) AllSessions(ctx context.Context) (all []observe.Activity, err error) {
 	nodes, err := l.CatalogUsers(ctx)
-	peer.Ask(ctx, l.Cluster.Peers, nodes, peer.Timeout, callSessions, peer.None{}, func(_ keys.NodeID, reply []observe.Activity) { all = append(all, reply...) })
+	peer.Ask(ctx, l.Cluster.SessionPeers, nodes, peer.Timeout, callSessions, peer.None{}, func(_ keys.NodeID, reply []observe.Activity) { all = append(all, reply...) })
 	return all, err
 }
 
 // Statistics implements host.Cluster.
 func (l *Layer) Statistics(ctx context.Context, req observe.StatisticsRequest) (all []observe.Statistics) {
-	peer.AskLive(ctx, l.Cluster.Peers, callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
+	peer.AskLive(ctx, l.Cluster.SessionPeers, callStats, req, func(reply observe.Statistics) { all = append(all, reply) })
 	return all
 }
 
 // Signal implements host.Cluster.
 func (l *Layer) Signal(ctx context.Context, req host.SignalRequest, nodes ...keys.NodeID) (result host.SignalResult, at keys.NodeID) {
 	if len(nodes) == 0 {
-		nodes = l.Cluster.Peers.Live()
+		nodes = l.Cluster.SessionPeers.Live()
 	}
-	peer.Ask(ctx, l.Cluster.Peers, nodes, peer.Timeout, callSignal, req, func(node keys.NodeID, reply host.SignalResult) {
+	peer.Ask(ctx, l.Cluster.SessionPeers, nodes, peer.Timeout, callSignal, req, func(node keys.NodeID, reply host.SignalResult) {
 		if reply >= result {
 			result, at = reply, node
 		}

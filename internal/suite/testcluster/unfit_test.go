@@ -1,0 +1,41 @@
+package testcluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// TestSessionsOfUnfitNode gives n2 a fault under which n1 treats it as dead, although it may still serve its clients. A client of n1 must see
+// the sessions of n2 and their transactions, and be able to end them.
+func TestSessionsOfUnfitNode(t *testing.T) {
+	for name, fault := range map[string]func(*cluster.Cluster){
+		"hanging disk": func(c *cluster.Cluster) { c.Stall(2) },
+		"slow":         func(c *cluster.Cluster) { c.Delay(2, 300*time.Millisecond) },
+		"broken link":  func(c *cluster.Cluster) { c.Net.Cut(cluster.HostName(1), cluster.HostName(2)) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c := cluster.Start(t, cluster.Options{})
+				admin, victim := connect(t, c, 1), connect(t, c, 2)
+				pid := exec(t, victim, "SELECT pg_backend_pid()")[0][0]
+				replicated(t, c, 2)
+				moveAllLeases(t, c, 2)
+				fault(c)
+				defer c.Heal()
+				defer c.Unstall(2)
+				time.Sleep(12 * time.Second)
+				// The first calls to a slow node can time out while they connect.
+				within(t, 5*time.Second, func() bool { return len(exec(t, admin, "SELECT pid FROM pg_stat_activity WHERE pid = "+pid)) == 1 })
+				exec(t, admin, "SELECT pg_current_snapshot()")
+				require.Equal(t, [][]string{{"t"}}, exec(t, admin, "SELECT pg_terminate_backend("+pid+")"))
+				_, err := victim.Exec(t.Context(), "SELECT")
+				require.Error(t, err)
+				require.True(t, victim.Broken())
+			})
+		})
+	}
+}
