@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
@@ -38,4 +39,34 @@ func TestSessionsOfUnfitNode(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestConnectionLimitBesideHangingDisk checks that the sessions of a node whose disk hangs count on the other nodes, and the reverse.
+func TestConnectionLimitBesideHangingDisk(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		exec(t, connect(t, c, 3), "CREATE ROLE u LOGIN CONNECTION LIMIT 1")
+		replicated(t, c, 3)
+		moveAllLeases(t, c, 3)
+		c.Stall(1)
+		defer c.Unstall(1)
+		time.Sleep(12 * time.Second)
+		logIn := func(node int) (*pgconn.PgConn, error) {
+			cfg := ConnConfig(c, node, "defaultdb")
+			cfg.User = "u"
+			return pgconn.ConnectConfig(t.Context(), cfg)
+		}
+		for _, nodes := range [][2]int{{1, 3}, {3, 1}} {
+			first, err := logIn(nodes[0])
+			require.NoError(t, err)
+			time.Sleep(5 * time.Second)
+			second, err := logIn(nodes[1])
+			if err == nil {
+				require.NoError(t, second.Close(t.Context()))
+			}
+			require.NoError(t, first.Close(t.Context()))
+			require.Equal(t, "53300", SQLState(err))
+			time.Sleep(time.Second)
+		}
+	})
 }

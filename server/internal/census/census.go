@@ -138,6 +138,12 @@ func (c *Census) Others(ctx context.Context, limited map[catalog.ID]uint32) Coun
 func (c *Census) findCounter() keys.NodeID {
 	live := c.peers.Others(func(s liveness.Status) bool { return s.Supports && s.State != liveness.Decommissioned })
 	counter := slices.Min(append(live, c.peers.Self))
+	if len(live) == 0 {
+		// No node supports this one, for example because its disk hangs. The others then count without it, so it must report to them.
+		if heard := c.peers.Others(func(s liveness.Status) bool { return s.Alive && s.State != liveness.Decommissioned }); len(heard) > 0 {
+			counter = slices.Min(heard)
+		}
+	}
 	if counter != c.peers.Self {
 		c.mu.Lock()
 		defer c.mu.Unlock()
