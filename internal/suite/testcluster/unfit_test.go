@@ -70,3 +70,20 @@ func TestConnectionLimitBesideHangingDisk(t *testing.T) {
 		}
 	})
 }
+
+// TestLockLeftBySlowNode checks that the leaseholder releases the lock of a transaction that has ended on a slow node. The last write of a new
+// replication slot times out there, and leaves such a lock.
+func TestLockLeftBySlowNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		well, slow := connect(t, c, 1), connect(t, c, 2)
+		replicated(t, c, 2)
+		moveAllLeases(t, c, 1)
+		c.Delay(2, 300*time.Millisecond)
+		defer c.Heal()
+		time.Sleep(12 * time.Second)
+		_, _ = slow.Exec(t.Context(), "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+		exec(t, well, "SET statement_timeout = '10s'")
+		exec(t, well, "SELECT pg_drop_replication_slot('s')")
+	})
+}

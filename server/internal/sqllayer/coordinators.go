@@ -61,7 +61,8 @@ func (co Coordinators) State(t *kv.TxnMeta, lock keys.Key) participant.Coordinat
 	alive, err := peer.Call[bool](ctx, c.Dialer.Call, t.GatewayNode, callTxnAlive, t.ID)
 	if err == nil && !alive {
 		var now hlc.Stamp
-		if now, err = peer.Call[hlc.Stamp](ctx, c.Dialer.Call, t.GatewayNode, clock.Call, peer.None{}); err == nil {
+		// This call has its own timeout. A slow node may need most of the first one, and its locks would then never be released.
+		if now, err = peer.CallWithin[hlc.Stamp](context.Background(), gatewayTimeout, c.Dialer.Call, t.GatewayNode, clock.Call, peer.None{}); err == nil {
 			err = c.Clock.Receive(now)
 		}
 	}
