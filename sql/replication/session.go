@@ -83,7 +83,8 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 		err = l.Persist(ctx)
 	}
 	if err != nil || !c.Temporary {
-		return at, cmp.Or(err, l.Release(ctx))
+		_ = l.Release(ctx) // a slot that has persisted exists even if this fails, and its lease then expires
+		return at, err
 	}
 	if old := s.temporary[c.Name]; old != nil {
 		_ = old.Release(ctx) // fails, because the slot was gone

@@ -82,7 +82,7 @@ func TestLockLeftBySlowNode(t *testing.T) {
 		c.Delay(2, 300*time.Millisecond)
 		defer c.Heal()
 		time.Sleep(12 * time.Second)
-		_, _ = slow.Exec(t.Context(), "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
+		exec(t, slow, "SELECT pg_create_logical_replication_slot('s', 'pgoutput')")
 		exec(t, well, "SET statement_timeout = '10s'")
 		exec(t, well, "SELECT pg_drop_replication_slot('s')")
 	})
