@@ -58,11 +58,15 @@ func (co Coordinators) State(t *kv.TxnMeta, lock keys.Key) participant.Coordinat
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), gatewayTimeout)
 	defer cancel()
-	alive, err := peer.Call[bool](ctx, c.Dialer.Call, t.GatewayNode, callTxnAlive, t.ID)
+	call := c.Dialer.Call
+	if catalog.IsAdvisoryKey(lock) { // a node whose disk hangs keeps such locks, so only that node can tell when their transaction has ended
+		call = c.Dialer.CallUnfit
+	}
+	alive, err := peer.Call[bool](ctx, call, t.GatewayNode, callTxnAlive, t.ID)
 	if err == nil && !alive {
 		var now hlc.Stamp
 		// This call has its own timeout. A slow node may need most of the first one, and its locks would then never be released.
-		if now, err = peer.CallWithin[hlc.Stamp](context.Background(), gatewayTimeout, c.Dialer.Call, t.GatewayNode, clock.Call, peer.None{}); err == nil {
+		if now, err = peer.CallWithin[hlc.Stamp](context.Background(), gatewayTimeout, call, t.GatewayNode, clock.Call, peer.None{}); err == nil {
 			err = c.Clock.Receive(now)
 		}
 	}
