@@ -441,6 +441,13 @@ func (e *evaluation) queryOutcome(o *kv.Op) error {
 	if err != nil {
 		return err
 	}
+	// A push that finds no record writes an ABORTED one, which lists no intents. It does so even if the transaction has committed, and the
+	// range has forgotten this. So such a record proves nothing, and neither does an abort that the range only remembers.
+	out, ended := e.p.ended(t.ID)
+	knows := e.p.r.Outcomes().Knows(t.ID, o.TS) // after the look-up, because another commit can evict the outcome at any time
+	if rec != nil && rec.Status == kv.TxnAborted && len(rec.Intents) == 0 && !knows {
+		rec = nil
+	}
 	if rec != nil {
 		o.Record, o.TxnStatus = rec, rec.Status
 		if rec.Status == kv.TxnCommitted {
@@ -450,7 +457,7 @@ func (e *evaluation) queryOutcome(o *kv.Op) error {
 			return nil
 		}
 	}
-	if out, ok := e.p.ended(t.ID); ok {
+	if ended && (out.Status() == kv.TxnCommitted || knows) {
 		o.TxnStatus, o.PushedTS = out.Status(), out.TS
 		if memo := e.p.r.Outcomes().Memo(t.ID); memo != nil {
 			o.Record = &kv.TxnRecord{Txn: kv.TxnMeta{ID: t.ID, WriteTS: out.TS}, Status: kv.TxnCommitted, Memo: memo}
@@ -459,7 +466,7 @@ func (e *evaluation) queryOutcome(o *kv.Op) error {
 	}
 	switch {
 	case rec != nil:
-	case e.p.r.Outcomes().Knows(t.ID, o.TS):
+	case knows:
 		o.TxnStatus = kv.TxnAborted
 	default:
 		o.TxnStatus = kv.TxnUnknown

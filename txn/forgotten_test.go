@@ -1,0 +1,84 @@
+package txn_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
+	"github.com/spanlite/spanlite/txn"
+)
+
+// In these tests, a request that ends a transaction, or its answer, is delayed until the ranges have forgotten what happened meanwhile.
+
+// losingSender loses the answer to the first OpEndTxn, and calls pause before it reports the loss.
+type losingSender struct {
+	kv.Sender
+	pause func(*kv.TxnMeta)
+	lost  atomic.Bool
+}
+
+func (s *losingSender) Send(ctx context.Context, b *kv.Batch) error {
+	err := s.Sender.Send(ctx, b)
+	if err != nil || !has(b, kv.OpEndTxn) || s.lost.Swap(true) {
+		return err
+	}
+	s.pause(b.Txn)
+	return &kv.AmbiguousError{Cause: errLost}
+}
+
+// losingNode returns a node that seems dead to the ranges, and that uses a losingSender. Its transactions spill each write.
+func (c *cluster) losingNode(pause func(*kv.TxnMeta)) *txn.DB {
+	sender := &losingSender{Sender: c.dist, pause: pause}
+	db := txn.NewDB(txn.Config{Sender: sender, Clock: c.clock, Node: 2, BufferBytesMax: 1, HeartbeatInterval: time.Hour})
+	c.t.Cleanup(db.Close)
+	return db
+}
+
+// record returns the record of a transaction.
+func (c *cluster) record(meta *kv.TxnMeta) *kv.TxnRecord {
+	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpQueryTxn, Key: meta.Anchor, PushTxn: meta}}}
+	require.NoError(c.t, c.dist.Send(context.Background(), &b))
+	require.NotNil(c.t, b.Ops[0].Record)
+	return b.Ops[0].Record
+}
+
+// conclude resolves the intents of a committed transaction and removes its record, as the GC queue of a store does.
+func (c *cluster) conclude(meta *kv.TxnMeta) {
+	ctx, rec := context.Background(), c.record(meta)
+	for _, s := range rec.Intents {
+		op := kv.Op{Kind: kv.OpResolveIntent, Key: s.Start, EndKey: s.End, PushTxn: &rec.Txn, TxnStatus: rec.Status}
+		require.NoError(c.t, c.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{op}}))
+	}
+	op := kv.Op{Kind: kv.OpRecoverTxn, Key: meta.Anchor, PushTxn: &rec.Txn, Commit: true, End: &kv.EndTxn{Commit: true}}
+	require.NoError(c.t, c.dist.Send(ctx, &kv.Batch{Ops: []kv.Op{op}}))
+}
+
+// forgetOutcomes makes the first range forget how transactions have ended, as after a restart of its node.
+func (c *cluster) forgetOutcomes() {
+	c.ranges[0].Outcomes().Reset()
+	c.ranges[0].Outcomes().Forget(c.clock.Now())
+	c.newLease("a")
+}
+
+// TestPushAfterCommitIsForgotten checks that a coordinator does not trust an ABORTED record that a waiter has created after the commit.
+func TestPushAfterCommitIsForgotten(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{}, "m")
+	tx := c.losingNode(func(meta *kv.TxnMeta) {
+		c.conclude(meta)
+		c.forgetOutcomes()
+		c.put("z", "other") // meets the lock, and finds no record
+	}).Begin(committed)
+	defer tx.Close()
+	require.NoError(t, errors.Join(write(ctx, tx, "a", "x"), write(ctx, tx, "b", "x")))
+	_, _, err := tx.Get(ctx, key("z"), txn.Locking{Strength: kv.LockUpdate})
+	require.NoError(t, err)
+	err = tx.Commit(ctx)
+	require.Equal(t, "a=x b=x z=other ", c.now("a", "zz"))
+	require.ErrorAs(t, err, new(*txn.UnknownOutcomeError))
+}
