@@ -82,3 +82,37 @@ func TestPushAfterCommitIsForgotten(t *testing.T) {
 	require.Equal(t, "a=x b=x z=other ", c.now("a", "zz"))
 	require.ErrorAs(t, err, new(*txn.UnknownOutcomeError))
 }
+
+// TestDelayedCommitMissesNoDeletion delays a commit until a row that it has read is deleted, and the tombstone is collected.
+func TestDelayedCommitMissesNoDeletion(t *testing.T) {
+	for name, written := range map[string][]string{"one phase": {"b"}, "parallel": {"b", "z"}} {
+		t.Run(name, func(t *testing.T) {
+			ctx, c := t.Context(), newCluster(t, txn.Config{}, "m")
+			c.put("a", "1")
+			tx := c.db.Begin(serializable)
+			defer tx.Close()
+			_, err := read(ctx, tx, "a")
+			require.NoError(t, err)
+			for _, k := range written {
+				require.NoError(t, write(ctx, tx, k, "x"))
+			}
+			var delayed atomic.Bool
+			c.inject(func(r *member, b *kv.Batch) fault {
+				if has(b, kv.OpEndTxn) && !delayed.Swap(true) {
+					c.put("a", "")
+					c.clock.Update(c.clock.Now().Add(time.Hour))
+					gc := kv.GCRequest{Threshold: c.clock.Now()}
+					gc.Keys = []kv.GCKey{{Key: key("a"), TS: gc.Threshold}}
+					require.NoError(t, r.SetGCThreshold(ctx, gc.Threshold))
+					op := kv.Op{Kind: kv.OpGC, Key: key("a"), EndKey: key("b"), GC: &gc}
+					require.NoError(t, r.Send(ctx, &kv.Batch{RangeID: b.RangeID, Ops: []kv.Op{op}}))
+					c.clock.Update(c.clock.Now().Add(time.Second))
+					require.Empty(t, c.now("a", "c")) // so the commit must follow the deletion
+				}
+				return deliver
+			})
+			require.ErrorAs(t, tx.Commit(ctx), new(*kv.BeforeGCError))
+			require.Empty(t, c.now("a", "c"))
+		})
+	}
+}

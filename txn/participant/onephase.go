@@ -285,6 +285,11 @@ func (e *evaluation) verifyReads(end *kv.EndTxn, ts hlc.Timestamp) error {
 		}
 		noteRead(e.req.Cache, s, ts, t.ID)
 	}
+	// Fail if garbage collection may have removed a deletion together with its row. The replica checks this only for requests without
+	// writes. The threshold rises before anything is removed, so it must be read last.
+	if threshold := e.p.r.GCThreshold(); len(end.Reads) > 0 && t.ReadTS <= threshold {
+		return &kv.BeforeGCError{TS: t.ReadTS, Threshold: threshold}
+	}
 	return nil
 }
 
