@@ -331,7 +331,7 @@ type EndTxn struct {
 	// lists, for the cleanup.
 	Joint bool
 	// Prepare sets the transaction record to PREPARED instead of COMMITTED, for PREPARE TRANSACTION. A later request commits or aborts the
-	// transaction.
+	// transaction. The abort sets Prepare too. If the record is gone, it then has no effect, and returns the status TxnUnknown.
 	Prepare bool
 	// Reads has the spans to verify if the commit timestamp must move.
 	Reads []keys.Span

@@ -116,3 +116,27 @@ func TestDelayedCommitMissesNoDeletion(t *testing.T) {
 		})
 	}
 }
+
+// prepare prepares a write of the key "a" on db.
+func (c *cluster) prepare(db *txn.DB) (*kv.TxnMeta, error) {
+	ctx, tx := context.Background(), db.Begin(committed)
+	c.t.Cleanup(tx.Close)
+	require.NoError(c.t, write(ctx, tx, "a", "x"))
+	return tx.Meta(), tx.Prepare(ctx, nil, func(context.Context, kv.TxnID, keys.Key) error { return nil })
+}
+
+// TestRollbackAfterCommitPrepared checks that ROLLBACK PREPARED fails if another session has committed since it read the record.
+func TestRollbackAfterCommitPrepared(t *testing.T) {
+	for _, forgotten := range []bool{false, true} {
+		ctx, c := t.Context(), newCluster(t, txn.Config{})
+		meta, err := c.prepare(c.db)
+		require.NoError(t, err)
+		rec := c.record(meta)
+		require.NoError(t, c.db.FinishPrepared(ctx, rec, true, 0))
+		if forgotten {
+			c.forgetOutcomes()
+		}
+		require.ErrorAs(t, c.db.FinishPrepared(ctx, rec, false, 0), new(*kv.TxnAbortedError))
+		require.Equal(t, "a=x ", c.now("a", "b"))
+	}
+}

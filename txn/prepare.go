@@ -199,7 +199,7 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	}
 	for attempt := 0; ; attempt++ {
 		meta := j.meta // a copy, because the reply may change its timestamp
-		end := kv.EndTxn{Commit: commit, Intents: rec.Intents, ReadsComplete: true, Deadline: deadline}
+		end := kv.EndTxn{Commit: commit, Prepare: !commit, Intents: rec.Intents, ReadsComplete: true, Deadline: deadline}
 		b := kv.Batch{
 			Txn: &meta, GatewayNode: db.cfg.Node,
 			Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
@@ -207,7 +207,7 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 		err := db.cfg.Sender.Send(ctx, &b)
 		if err == nil {
 			if b.Ops[0].TxnStatus != j.status {
-				return &kv.TxnAbortedError{ID: meta.ID, Reason: "it has been decided the other way"}
+				return &kv.TxnAbortedError{ID: meta.ID, Reason: "another session has decided it"}
 			}
 			j.meta.WriteTS = meta.WriteTS
 			db.cfg.Clock.Update(meta.WriteTS)
