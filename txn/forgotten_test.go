@@ -140,3 +140,29 @@ func TestRollbackAfterCommitPrepared(t *testing.T) {
 		require.Equal(t, "a=x ", c.now("a", "b"))
 	}
 }
+
+// TestLostAnswerOfCommitPrepared checks that COMMIT PREPARED does not report a failure if its first attempt has committed.
+func TestLostAnswerOfCommitPrepared(t *testing.T) {
+	for _, forgotten := range []bool{false, true} {
+		c := newCluster(t, txn.Config{})
+		meta, err := c.prepare(c.db)
+		require.NoError(t, err)
+		err = c.losingNode(func(meta *kv.TxnMeta) {
+			if c.conclude(meta); forgotten {
+				c.forgetOutcomes()
+			}
+		}).FinishPrepared(t.Context(), c.record(meta), true, 0)
+		require.Equal(t, "a=x ", c.now("a", "b"))
+		require.ErrorAs(t, err, new(*kv.AmbiguousError))
+	}
+}
+
+// TestLostAnswerOfPrepare checks that PREPARE TRANSACTION does not report an abort if another session has already committed.
+func TestLostAnswerOfPrepare(t *testing.T) {
+	c := newCluster(t, txn.Config{})
+	_, err := c.prepare(c.losingNode(func(meta *kv.TxnMeta) {
+		require.NoError(t, c.db.FinishPrepared(t.Context(), c.record(meta), true, 0))
+	}))
+	require.Equal(t, "a=x ", c.now("a", "b"))
+	require.ErrorAs(t, err, new(*kv.AmbiguousError))
+}

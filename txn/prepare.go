@@ -70,6 +70,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 	if err := publish(ctx, t.meta.ID, keys.Clone(t.meta.Anchor)); err != nil {
 		return err
 	}
+	var lost error // the error of an attempt whose answer was lost
 	for attempt := 0; attempt < commitMovesMax; attempt++ {
 		t.committer.checkReady(false)
 		b := t.newBatch(1)
@@ -92,6 +93,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 			case rec != nil && rec.Status == kv.TxnPrepared:
 				err = nil
 			default:
+				lost = err
 				continue
 			}
 		}
@@ -110,6 +112,10 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 			return nil
 		}
 		retry, ok := errors.AsType[*kv.RetryError](err)
+		if !ok && lost != nil {
+			// The earlier attempt may have succeeded, and another session may even have committed the transaction and removed its record.
+			return t.committer.commitFailed(lost)
+		}
 		if !ok || retry.Reason == kv.RetryLate || t.meta.Isolation != kv.Serializable || retry.RetryTS <= t.meta.ReadTS {
 			return t.committer.commitFailed(err)
 		}
@@ -197,6 +203,7 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			}
 		}
 	}
+	var lost error // the error of an attempt whose answer was lost
 	for attempt := 0; ; attempt++ {
 		meta := j.meta // a copy, because the reply may change its timestamp
 		end := kv.EndTxn{Commit: commit, Prepare: !commit, Intents: rec.Intents, ReadsComplete: true, Deadline: deadline}
@@ -214,11 +221,16 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			break
 		}
 		// A transaction is decided only once, so it is safe to send the request again.
-		if !kv.IsAmbiguous(err) || attempt == attemptsMax {
+		switch {
+		case kv.IsAmbiguous(err):
+			lost = err
+		case lost != nil && !kv.IsLate(err):
+			return lost // the earlier attempt may have succeeded, and the record may be gone for this reason
+		default:
 			return err
 		}
-		if err := kv.Sleep(ctx, outcomePause); err != nil {
-			return err
+		if attempt == attemptsMax || kv.Sleep(ctx, outcomePause) != nil {
+			return lost
 		}
 	}
 	// Resolve the intents now, so that the rows are free when the client gets the answer. If there are many intents, or if a range does not
