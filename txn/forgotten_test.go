@@ -83,6 +83,19 @@ func TestPushAfterCommitIsForgotten(t *testing.T) {
 	require.ErrorAs(t, err, new(*txn.UnknownOutcomeError))
 }
 
+// deleteAndCollect deletes the key k of the first range, lets an hour pass, and collects all versions of k.
+func (c *cluster) deleteAndCollect(k string) {
+	ctx, r := context.Background(), c.ranges[0]
+	c.put(k, "")
+	c.clock.Update(c.clock.Now().Add(time.Hour))
+	threshold := c.clock.Now()
+	require.NoError(c.t, r.SetGCThreshold(ctx, threshold))
+	gc := kv.GCRequest{Threshold: threshold, Keys: []kv.GCKey{{Key: key(k), TS: threshold}}}
+	op := kv.Op{Kind: kv.OpGC, Key: key(k), EndKey: keys.Next(key(k)), GC: &gc}
+	require.NoError(c.t, r.Send(ctx, &kv.Batch{RangeID: r.Desc().RangeID, Ops: []kv.Op{op}}))
+	c.clock.Update(c.clock.Now().Add(time.Second))
+}
+
 // TestDelayedCommitMissesNoDeletion delays a commit until a row that it has read is deleted, and the tombstone is collected.
 func TestDelayedCommitMissesNoDeletion(t *testing.T) {
 	for name, written := range map[string][]string{"one phase": {"b"}, "parallel": {"b", "z"}} {
@@ -97,16 +110,9 @@ func TestDelayedCommitMissesNoDeletion(t *testing.T) {
 				require.NoError(t, write(ctx, tx, k, "x"))
 			}
 			var delayed atomic.Bool
-			c.inject(func(r *member, b *kv.Batch) fault {
+			c.inject(func(_ *member, b *kv.Batch) fault {
 				if has(b, kv.OpEndTxn) && !delayed.Swap(true) {
-					c.put("a", "")
-					c.clock.Update(c.clock.Now().Add(time.Hour))
-					gc := kv.GCRequest{Threshold: c.clock.Now()}
-					gc.Keys = []kv.GCKey{{Key: key("a"), TS: gc.Threshold}}
-					require.NoError(t, r.SetGCThreshold(ctx, gc.Threshold))
-					op := kv.Op{Kind: kv.OpGC, Key: key("a"), EndKey: key("b"), GC: &gc}
-					require.NoError(t, r.Send(ctx, &kv.Batch{RangeID: b.RangeID, Ops: []kv.Op{op}}))
-					c.clock.Update(c.clock.Now().Add(time.Second))
+					c.deleteAndCollect("a")
 					require.Empty(t, c.now("a", "c")) // so the commit must follow the deletion
 				}
 				return deliver
@@ -165,4 +171,42 @@ func TestLostAnswerOfPrepare(t *testing.T) {
 	}))
 	require.Equal(t, "a=x ", c.now("a", "b"))
 	require.ErrorAs(t, err, new(*kv.AmbiguousError))
+}
+
+// slowLockSender calls pause before it returns the answer to a locking read.
+type slowLockSender struct {
+	kv.Sender
+	pause func()
+}
+
+func (s slowLockSender) Send(ctx context.Context, b *kv.Batch) error {
+	err := s.Sender.Send(ctx, b)
+	if o := &b.Ops[0]; err == nil && o.Kind == kv.OpGet && o.Lock != kv.LockNone {
+		s.pause()
+	}
+	return err
+}
+
+// TestDelayedLockMissesNoDeletion checks that a locking read does not move its snapshot past a collected deletion of its row.
+func TestDelayedLockMissesNoDeletion(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{})
+	db := txn.NewDB(txn.Config{Sender: slowLockSender{c.dist, func() { c.deleteAndCollect("a") }}, Clock: c.clock, Node: 2})
+	defer db.Close()
+	tx := db.Begin(serializable)
+	defer tx.Close()
+	c.put("a", "1") // above the snapshot
+	_, _, err := tx.Get(ctx, key("a"), txn.Locking{Strength: kv.LockUpdate})
+	require.ErrorAs(t, err, new(*kv.BeforeGCError))
+}
+
+// TestDuplicateBelowThreshold checks that a transaction can continue after a large INSERT has met a row from below the GC threshold.
+func TestDuplicateBelowThreshold(t *testing.T) {
+	ctx, c := t.Context(), newCluster(t, txn.Config{BufferBytesMax: 1})
+	c.put("b", "old")
+	c.deleteAndCollect("a")
+	tx := c.db.Begin(serializable)
+	defer tx.Close()
+	before := tx.Savepoint()
+	require.ErrorAs(t, errors.Join(tx.Write(ctx, bulkClaim(key("b"), []byte("x"))), tx.VerifyClaims(ctx)), new(*existsError))
+	require.NoError(t, errors.Join(tx.RollbackTo(ctx, before), tx.Commit(ctx)))
 }

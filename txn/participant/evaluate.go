@@ -523,10 +523,29 @@ func (e *evaluation) refresh(o *kv.Op) error {
 	if err != nil {
 		return e.unlessMoved(err)
 	}
+	if err := e.checkHistory(o); err != nil {
+		return err
+	}
 	if !o.NoWrite {
 		noteRead(e.req.Cache, o.Span(), t.WriteTS, t.ID)
 	}
 	return nil
+}
+
+// checkHistory returns an error if the refresh o may have missed a deletion, because garbage collection has removed it together with its
+// row. The replica compares only the snapshot with the GC threshold, but the read may be older (txn/lagging.go). A refresh from zero
+// verifies no read, and only asks whether the span has any versions.
+func (e *evaluation) checkHistory(o *kv.Op) error {
+	threshold := e.p.r.GCThreshold()
+	if o.RefreshFrom == 0 || o.RefreshFrom >= threshold {
+		return nil
+	}
+	if o.EndKey == nil { // if the version that was read still exists, so would a later deletion
+		if res, err := e.c.Get(o.Key, &mvcc.ReadOptions{TS: o.RefreshFrom, NoIntents: true}); err != nil || res.Found {
+			return err
+		}
+	}
+	return &kv.BeforeGCError{TS: o.RefreshFrom, Threshold: threshold}
 }
 
 // unlessMoved handles a refresh (the verification of earlier reads) that has failed with err. If the reason is an uncommitted write of
