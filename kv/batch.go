@@ -357,7 +357,7 @@ type EndTxn struct {
 	//   - The range's lease began after SentAt, and the attempt would have to create a transaction record.
 	SentAt hlc.Timestamp
 	// Deadline, if not zero, is the last timestamp at which the transaction may commit. A later commit is refused with a
-	// RetryError whose reason is RetryLate. So is a later decision about a prepared transaction, even an abort.
+	// RetryError whose reason is RetryLate. For a prepared transaction, the deadline also limits the time at which the commit or abort arrives.
 	Deadline hlc.Timestamp
 	// Memo is the encoded result of a statement that the gateway has sent to another node to run and commit (txn.CommitPermit). It is nil
 	// for all other commits. The range remembers the result together with the transaction's outcome. So the gateway can still get the

@@ -404,9 +404,9 @@ func (m *committer) commitParallel(ctx context.Context, late hlc.Timestamp) erro
 				return m.recover(ctx, err)
 			}
 			_, stale := errors.AsType[*kv.StaleCommitError](err)
-			if stale && len(b.Ops) <= n {
-				// The batch only moves the STAGING record, but the record is gone. So another transaction has decided it, and may have
-				// removed the intents. A new record would count as committed without them.
+			if onlyRecord := len(b.Ops) <= n; stale && onlyRecord {
+				// The batch only moves the STAGING record, but the record is gone. So another transaction has decided the outcome, and may
+				// have removed the intents. A new record could commit the transaction without them.
 				return m.recover(ctx, &kv.AmbiguousError{Cause: err})
 			}
 			if stale && m.renew() {

@@ -287,7 +287,7 @@ type heartbeat struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	meta   kv.TxnMeta
-	// confirmed is the hlc.Timestamp at which a recent heartbeat was sent that has found the record pending.
+	// confirmed is the send time (an hlc.Timestamp) of a recent successful heartbeat. The transaction had not been aborted by then.
 	confirmed atomic.Uint64
 }
 
@@ -308,7 +308,8 @@ func (h *heartbeat) send(ctx context.Context, db *DB, first bool) error {
 // mayHaveExpired reports whether the heartbeats have been missing for so long that another transaction may have aborted t. The ranges then
 // remove t's spilled versions and forget t. So a read can succeed without t's own writes, and its result needs a new heartbeat.
 //
-// The earliest abort comes after a quarter of participant.DefaultExpireAfter, which is 1.25 intervals, if this node seems to be dead.
+// If this node seems dead, the abort can come 1.25 s after the last heartbeat (a quarter of participant.DefaultExpireAfter). The limit
+// here is 1.2 s with the default interval. A higher limit could miss an abort. A limit of one interval would cause needless heartbeats.
 func (t *Txn) mayHaveExpired() bool {
 	h := t.heartbeat
 	return h != nil && t.db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > t.db.cfg.HeartbeatInterval*6/5

@@ -100,7 +100,8 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 	}
 }
 
-// runningLockSearch returns a channel that is closed when the lease has got the row locks of its predecessor. It returns nil if there is no need to wait.
+// runningLockSearch returns nil unless this leaseholder is still asking the gateways for the row locks of its predecessor. The result is then a
+// channel that is closed at the end of this search.
 func (r *Replica) runningLockSearch() <-chan struct{} {
 	restored := r.rowLocks.restored.Load()
 	if restored == nil {
@@ -485,6 +486,7 @@ func (r *Replica) Handover(ctx context.Context) error {
 	return r.handOver(ctx, l.Term)
 }
 
+// handOver writes the row locks to the Raft log, in pieces that each fit into a command (handover.go).
 func (r *Replica) handOver(ctx context.Context, term raftgroup.Term) error {
 	if r.Frozen() && r.p.LockCount() == 0 {
 		return nil // a frozen range accepts no such command

@@ -43,7 +43,7 @@ type lockHandover struct {
 	locks []byte
 }
 
-// add copies a piece. A first piece begins a new handover. Any other piece must continue the present handover, or else it voids it.
+// add copies a piece. A first piece begins a new handover. If any other piece does not continue the present handover, add discards the handover.
 func (h *lockHandover) add(term raftgroup.Term, p handoverPiece) {
 	if p.offset == 0 {
 		*h = lockHandover{term: term, total: p.total}

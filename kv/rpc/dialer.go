@@ -38,7 +38,7 @@ const (
 	numClasses
 )
 
-// classUnfit is the connection of Dialer.CallUnfit. It carries no batches, and is never relayed.
+// classUnfit is the class of the connection over which Dialer.CallUnfit reaches an unfit node. It carries no batches, and is never relayed.
 const classUnfit = numClasses
 
 // Config configures a Dialer.
@@ -67,7 +67,7 @@ type Config struct {
 	SilentAfter time.Duration
 	// Silent reports whether the store heartbeats of a node have stopped. The Dialer then sends new messages for this node only through
 	// other nodes (relay.go). It also fails the requests that already wait for the node, because the node's ranges will get new
-	// leaseholders.
+	// leaseholders. An unfit node can count as silent too, although its heartbeats still arrive (Config.Unfit).
 	//
 	// This function is called often. Call Dialer.Suspect when its answer may have changed. May be nil.
 	Silent func(keys.NodeID) bool
@@ -79,8 +79,9 @@ type Config struct {
 	// but may learn of this very late. Until then, it answers pings, and waits for writes that it can no longer replicate. So the Dialer
 	// fails the requests that still wait for the node after its leases have moved. May be nil.
 	SickFor func(keys.NodeID) time.Duration
-	// Unfit reports whether a node still sends heartbeats, although it is impaired or sick. Such a node may be silent (Config.Silent) and
-	// yet serve its own clients, so Dialer.CallUnfit reaches it. May be nil.
+	// Unfit reports whether a node still sends heartbeats, although it is impaired (Config.Impaired) or abnormally slow (Config.SickFor).
+	// Raft treats such a node as dead, so Config.Silent can be true for it. But the node may still serve its own clients, so Dialer.CallUnfit
+	// reaches it. May be nil.
 	Unfit func(keys.NodeID) bool
 	// Nodes returns the nodes that the Dialer may ask to forward a message to a node that it cannot reach itself. May be nil.
 	Nodes func() []keys.NodeID
@@ -234,7 +235,7 @@ func (d *Dialer) silent(node keys.NodeID) bool { return d.cfg.Silent != nil && d
 // unfit reports whether a node is impaired or sick, but still sends heartbeats.
 func (d *Dialer) unfit(node keys.NodeID) bool { return d.cfg.Unfit != nil && d.cfg.Unfit(node) }
 
-// silentFor reports whether a connection must treat its node as dead.
+// silentFor reports whether a connection must treat its node as dead. A connection of classUnfit does not while the node is only unfit.
 func (d *Dialer) silentFor(k connKey) bool {
 	return d.silent(k.node) && (k.class != classUnfit || !d.unfit(k.node))
 }

@@ -43,6 +43,10 @@
 // All other requests use one unary method, Call, with a name and bytes (calls.go). They find range 1, execute administrative
 // requests, join the cluster, and read clocks. The server registers more with Service.Handle.
 //
+// A node whose disk hangs, or that is abnormally slow, counts as silent so that its ranges get new leaseholders. But such an unfit node
+// may still serve its own clients, whose sessions must obey table locks and appear in pg_stat_activity. Dialer.CallUnfit reaches an unfit
+// node over a separate connection, which stays open as long as the node's heartbeats arrive (Config.Unfit).
+//
 // # No generated code
 //
 // The service has two methods whose messages are byte strings, so there is no .proto file. The service description is written by

@@ -167,7 +167,8 @@ func (f *feed) viewOf(coll *catalog.Collection, ts hlc.Timestamp) view {
 //   - The schema change alters the rows of a watched table. endWindow then sends these rows.
 //   - The feed's role has lost a privilege. endWindow then stops the feed.
 func (f *feed) endsWindow(coll *catalog.Collection) bool {
-	v := f.viewOf(coll, hlc.Max) // the time is unknown, and an extra end of a window does no harm
+	// The time of the schema change is unknown here. hlc.Max always checks the privileges, which at worst ends a window needlessly.
+	v := f.viewOf(coll, hlc.Max)
 	return v.denied != nil || slices.ContainsFunc(v.differences, func(d difference) bool { return !d.empty() })
 }
 

@@ -59,8 +59,9 @@ type task struct {
 	Sealed bool `json:"sealed,omitempty"`
 	// Role is the role that created the feed, and that must keep the privileges to read its tables.
 	Role catalog.ID `json:"role,omitempty"`
-	// SuperuserSince is the time of the feed's creation if Role was a superuser then, and otherwise 0. The role must stay one, because nobody has
-	// permitted its sink. It may read the earlier history without having had any rights, as with AS OF SYSTEM TIME.
+	// SuperuserSince is the time of the feed's creation if Role was a superuser then, and otherwise 0. The role must stay a superuser,
+	// because the sink was not checked against the role's permitted URLs. The feed may send changes from before this time even if the role had no
+	// privileges then, because a superuser can also read them with AS OF SYSTEM TIME.
 	SuperuserSince hlc.Timestamp `json:"superuser_since,omitempty"`
 }
 
@@ -77,7 +78,8 @@ func (t *task) convert(ctx context.Context, f func(context.Context, secret.Purpo
 }
 
 // checkPastRights returns an error unless the feed's role was allowed to read its tables at the earlier time ts. coll is the catalog as
-// of that time. Unlike checkRights, it applies the privileges that the role had then, and not its present ones.
+// of that time. Unlike checkRights, it applies the privileges that the role had then, and not its present ones. The times before
+// task.SuperuserSince need no privileges.
 func (t *task) checkPastRights(coll *catalog.Collection, ts hlc.Timestamp) error {
 	if ts < t.SuperuserSince {
 		return nil
@@ -201,7 +203,8 @@ func (f *Feeds) checkStart(ctx context.Context, t *task) error {
 		}
 	}
 	if t.Start < t.SuperuserSince {
-		// The feed checks each version of the catalog only once. So the version that is valid before and after SuperuserSince must pass.
+		// The feed checks each version of the catalog only when it first meets that version, and skips the check before SuperuserSince. So it
+		// would never check the version that is still valid at SuperuserSince. Check that version here.
 		stream = f.stream(probe, t.SuperuserSince)
 		if _, err := stream.Read(ctx, t.SuperuserSince, logical.Discard); err != nil {
 			return err

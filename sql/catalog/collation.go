@@ -101,7 +101,8 @@ func (l DatabaseLocale) Collation() *Collation {
 	return &Collation{Header: c.Header, Provider: l.Provider, Collate: l.Collate, Ctype: l.Ctype, Locale: l.Locale}
 }
 
-// SameRules reports whether two locales order and convert texts in the same way.
+// SameRules reports whether two locales have the same order and the same conversions of case. It also tells PG_UNICODE_FAST from all other locales,
+// because its cases and character classes differ from those of C.UTF-8.
 func (l DatabaseLocale) SameRules(other DatabaseLocale) bool {
 	a, b := l.Collation(), other.Collation()
 	_, fullA := a.Casing()

@@ -20,10 +20,10 @@ type Locks struct {
 	// zero. The session sets both.
 	Waits   Waits
 	Timeout time.Duration
-	// delegate is set in a remote executor (Delegate).
-	delegate delegate
 	// Time is the clock for Timeout.
 	Time *tick.Clock
+	// delegate is set in a remote executor (Locks.Delegate).
+	delegate delegate
 	// mu protects used, locks, wanted, altered, id and began. Other sessions read these fields to find out for which transactions they
 	// wait. Only the session's own goroutine changes the fields, so it may read them without the lock.
 	mu    sync.Mutex

@@ -22,9 +22,13 @@ import (
 //	releases the lock  <─────────────┼──────────────── commits
 //	AdoptUses          <─────────────┘
 //
-// Neither check has seen the other transaction's rows, so the gateway must discard the answer. It finds this case by comparing G with E. The
-// holder gets its lock only after a reply from the executor's node, which carries the clock of that node. So G is above E if the lock
-// came after the use. If the lock came before the use, the executor has received its release, and G is below E.
+// Neither check has seen the other transaction's rows, so the gateway must discard the answer. It finds this case by comparing G with E:
+//
+//   - If the lock came after the use, G is above E. The holder gets its lock only after a reply from the executor's node, and this reply
+//     carries the clock of that node.
+//   - If the lock came before the use, G is below E. The executor's node has received the release, which carries the holder's clock.
+//
+// The answer carries E. Each node remembers an upper bound on G for the locks that it has released (tableLocks.heldUntil).
 
 // Use is the use of a relation, for another node.
 type Use struct {
@@ -53,21 +57,23 @@ func (l *Locks) Delegate(gatewayUses []Use, giveUp func() error) {
 	l.delegate = delegate{gatewayUses, giveUp}
 }
 
-// passesAsDelegate reports whether a remote executor may ignore a lock on a table, because its gateway holds the lock or keeps it waiting.
+// passesAsDelegate reports whether a remote executor may ignore a lock on a table. It may if the lock belongs to its own transaction.
+// It also may if the lock conflicts with a use on the gateway, because the lock is then not granted before that use ends.
 func (l *Locks) passesAsDelegate(table ID, k *TableLock) bool {
 	return l.delegate.giveUp != nil && (k.Holder.ID == l.Holder().ID ||
 		slices.ContainsFunc(l.delegate.gatewayUses, func(u Use) bool { return u.ID == table && u.Mode >= k.From }))
 }
 
-// releaseWait is how long a gateway waits for the release of a table lock that its remote executor may have seen already. Both nodes get the
-// release at about the same time. If the wait is too short, the statement runs twice. If the lock is a new one, the statement keeps its row locks
-// for this time in vain.
+// releaseWait limits how long AdoptUses waits for a conflicting table lock. The release of a lock can reach the remote executor's node first, and
+// the answer can then reach the gateway before the release does. If releaseWait is too short, such a statement runs twice. If it is too long, a
+// statement that meets a new lock keeps its row locks in vain, because its answer is discarded anyway.
 const releaseWait = 500 * time.Millisecond
 
 // AdoptUses begins the uses that a remote executor has had until the time ended. s is the catalog that the executor has used. AdoptUses returns
 // false if a table has another version now, or if a conflicting lock may have been granted since. The caller must then discard the executor's work.
 //
-// It begins all of the uses or none. The second run of the statement may wait for a lock before it needs the others, which could then cause a deadlock.
+// AdoptUses begins all of the uses or none. After a failure, the gateway runs the statement again, and may wait for a table lock. If it kept the
+// uses of tables that the statement needs only later, it could deadlock with the holder of that lock.
 func (l *Locks) AdoptUses(ctx context.Context, s *Snapshot, uses []Use, ended hlc.Timestamp) bool {
 	before := l.MarkUses()
 	for _, u := range uses {

@@ -50,7 +50,7 @@ type tableLocks struct {
 	blockedFrom atomic.Uint32
 	mu          sync.Mutex
 	held        []*TableLock
-	// heldUntil has, for each mode, the latest argument of Unlock for a lock that has blocked this mode. See Locks.AdoptUses.
+	// heldUntil[mode] is a time by which all released locks that blocked this mode had been granted (TableLock.Unlock). See Locks.AdoptUses.
 	heldUntil [useModes]hlc.Timestamp
 	// New users wait for unlocked, and lockers wait for left. With one signal, each user that leaves would wake all new ones.
 	unlocked, left signal
@@ -133,7 +133,7 @@ func (k *TableLock) Unlock(heldAt hlc.Timestamp) {
 	l.unlocked.raise()
 }
 
-// blockedAfter reports whether a lock that has been released may have blocked a mode after ts.
+// blockedAfter reports whether a released lock that blocked this mode may have been granted after ts.
 func (l *tableLocks) blockedAfter(mode UseMode, ts hlc.Timestamp) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

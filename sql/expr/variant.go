@@ -23,7 +23,7 @@ func (f *Function) With(v Variant, variant *Function) *Function {
 	return f
 }
 
-// Wrap returns wrap(f), and gives it the wrapped variants of f.
+// Wrap returns wrap(f). For each variant v of f, the result has the variant wrap(v).
 func (f *Function) Wrap(wrap func(*Function) *Function) *Function {
 	out := wrap(f)
 	for v, variant := range f.Variants.of {

@@ -52,6 +52,7 @@
 //
 //   - The statement has met a conflict after which the gateway may retry it.
 //   - The node lacks a resource, or cannot reach a leaseholder.
+//   - A table lock or a schema change interferes (see below), or the node has lost its catalog lease.
 //   - The answer would be too large.
 //   - The statement needs the client's session (session.State.RequireGateway).
 //
@@ -65,7 +66,12 @@
 // # Table locks
 //
 // While the remote executor works, it holds the statement's weak table locks on its own node (catalog.Use). If a function needs a table
-// that another transaction has locked, the remote executor waits. It declines only if this wait is part of a deadlock. The answer lists the
-// locks, and the gateway then takes them on its node. A schema change or LOCK TABLE may come in between. The gateway detects this, and discards
-// the answer (catalog.Locks.AdoptUses).
+// that another transaction has locked, the remote executor waits. It declines if this wait is part of a deadlock.
+//
+// The request lists the weak locks that the transaction holds on the gateway. A conflicting table lock cannot be granted before these end, so
+// the remote executor ignores that lock (catalog.Locks.Delegate). A remote executor that may commit gets no such list, because its commit can
+// outlive the gateway. It declines if a table of its plan is locked.
+//
+// The answer lists the remote executor's weak locks, and the gateway then takes them on its node. A schema change or LOCK TABLE may come in
+// between. The gateway detects this, and discards the answer (catalog.Locks.AdoptUses).
 package remote

@@ -277,7 +277,8 @@ func (a *agent) run() error {
 		return err
 	}
 	modes, tables := c.Plan.UsesAtStart(true)
-	// The gateway already uses these tables, so a lock that conflicts with them waits for the gateway.
+	// The gateway already uses these tables, so a conflicting lock waits for the gateway, and a wait for that lock would be a deadlock.
+	// A remote executor normally passes such a lock. One that may commit does not (request.uses), and declines.
 	if !s.Txn.Catalog.Locks.AdmitsAll(modes, tables) {
 		return errDeclined
 	}

@@ -253,7 +253,8 @@ func (p *placer) place(dst []task, physical *plan.Physical, f *footprint) []task
 	case !p.gains(totalBytes(f.accesses), 0):
 		return dst
 	}
-	// Parts run before the rest of the plan, and in no fixed order. And the gateway would not take over the table locks of their functions.
+	// Parts run before the rest of the plan, and in no fixed order. Also, the gateway takes over no table locks from a part.
+	// So a part must not check a domain, whose constraint can call a function that reads a table.
 	const pinning = expr.CallsVolatile | expr.CallsSession | expr.ChecksDomain
 	if physical.Kind == plan.KindSelect && !session.MayWrite(physical) && len(physical.CTEs) == 0 && !physical.Traits.Any(pinning) {
 		if parts := p.parts(physical.Root, false); len(parts) > 0 && len(parts) <= partsMax {

@@ -83,7 +83,8 @@ func (s *Session) Create(ctx context.Context, c *CreateSlot) (slot.LSN, error) {
 		err = l.Persist(ctx)
 	}
 	if err != nil || !c.Temporary {
-		_ = l.Release(ctx) // a slot that has persisted exists even if this fails, and its lease then expires
+		// Ignore a failed release. A persistent slot exists nevertheless, and its lease expires by itself.
+		_ = l.Release(ctx)
 		return at, err
 	}
 	if old := s.temporary[c.Name]; old != nil {

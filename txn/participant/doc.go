@@ -77,8 +77,9 @@
 // A new leaseholder does not know the earlier changes, so its cache counts every record as just changed. A request that was sent before the
 // lease began and would create a record is refused with kv.StaleCommitError. The coordinator then sends it again.
 //
-// A send time does not stop a coordinator that continues after a long pause, when OpGC has removed its ABORTED record. So the commit of a
-// large transaction and PREPARE TRANSACTION never create a record. Their first heartbeat has done so.
+// The send time is not always enough. Suppose that a coordinator pauses, that its transaction is aborted, and that OpGC removes the ABORTED
+// record. The coordinator then sends a commit with a recent send time, although some of its writes are gone. So the commit of a large
+// transaction and PREPARE TRANSACTION never create a record. They need the record that their first heartbeat has created.
 //
 // # Outcomes
 //

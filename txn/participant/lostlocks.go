@@ -128,8 +128,8 @@ func (s *lockSearch) wait(ctx context.Context) error {
 	}
 }
 
-// usesLocks reports whether a batch must wait for a search. That is so if it takes or verifies locks, or writes a row that may be locked.
-// A release waits too, because the gateway may have reported the lock already. The end of the search would then bring the lock back.
+// usesLocks reports whether a batch must wait for a search. It must if it takes, verifies or releases locks, or writes a row.
+// A release waits because the gateway may have reported the lock already. The end of the search would then bring the lock back.
 func usesLocks(b *kv.Batch) bool {
 	for i := range b.Ops {
 		switch o := &b.Ops[i]; {

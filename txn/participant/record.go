@@ -131,8 +131,8 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 		if !e.mayCreate(t, end.SentAt) || bySendTime && !e.mayCreate(&kv.TxnMeta{ID: t.ID}, end.SentAt) {
 			return &kv.StaleCommitError{ID: t.ID}
 		}
-		// A large or preparing transaction has created its record with a heartbeat, before its first write. So it has been aborted, and
-		// garbage collection has removed the record. A new record would commit only those writes that nobody has removed yet.
+		// A large or preparing transaction creates its record with a heartbeat, before its first write. If the record is missing now, the
+		// transaction was aborted, and garbage collection has removed the record. A new record would commit only the writes that still exist.
 		if (t.Spilled || end.Prepare) && len(end.Intents) > 0 {
 			return &kv.TxnAbortedError{ID: t.ID, Reason: "its record has been removed"}
 		}

@@ -139,7 +139,8 @@ func (c *Census) findCounter() keys.NodeID {
 	live := c.peers.Others(func(s liveness.Status) bool { return s.Supports && s.State != liveness.Decommissioned })
 	counter := slices.Min(append(live, c.peers.Self))
 	if len(live) == 0 {
-		// No node supports this one, for example because its disk hangs. The others then count without it, so it must report to them.
+		// No other node supports this node, for example because this node's disk hangs. The others then choose the counting node among
+		// themselves. This node must report there too, even if its own id is lower. Otherwise a role could use its limit twice.
 		if heard := c.peers.Others(func(s liveness.Status) bool { return s.Alive && s.State != liveness.Decommissioned }); len(heard) > 0 {
 			counter = slices.Min(heard)
 		}

@@ -13,8 +13,9 @@ type Set struct {
 	Self     keys.NodeID
 	Registry *liveness.Registry
 	Send     Transport[keys.NodeID]
-	// Silent reports whether the heartbeats of a node have stopped. If it is not nil, such a node counts as live, because perhaps only its
-	// link to this node is broken. Send then reaches it through other nodes, or fails after a round trip.
+	// Silent reports whether the heartbeats of a node have stopped. If Silent is set, Live and AddLive include the silent nodes, because
+	// perhaps only their links to this node are broken. Send reaches such a node through other nodes. If the node is really dead, Send fails
+	// after a round trip. May be nil.
 	Silent func(keys.NodeID) bool
 }
 
@@ -28,10 +29,10 @@ func (p *Set) Others(cond func(liveness.Status) bool) (nodes []keys.NodeID) {
 	return nodes
 }
 
-// Live returns the other nodes that are alive and not decommissioned.
+// Live returns the other nodes that are alive and not decommissioned. See also Set.Silent.
 func (p *Set) Live() []keys.NodeID { return p.AddLive(nil) }
 
-// LiveWithData is like Live without the gateway nodes.
+// LiveWithData returns the other nodes that are alive, not decommissioned, and not gateway nodes.
 func (p *Set) LiveWithData() []keys.NodeID {
 	return p.Others(func(s liveness.Status) bool { return s.Alive && s.State != liveness.Decommissioned && !s.Gateway })
 }

@@ -132,7 +132,8 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID, heldAt
 	return nil
 }
 
-// latest returns an upper bound on the clocks of all nodes. It stands for the time of a lock whose release does not carry the owner's clock.
+// latest returns an upper bound on the clocks of all nodes. If the release of a lock does not carry its owner's clock, this bound
+// replaces it as the argument of catalog.TableLock.Unlock.
 func (m *Manager) latest() hlc.Timestamp { return m.cfg.Clock.Now().Add(m.cfg.Clock.Width()) }
 
 // release releases a schema lock of another node. This node's catalog snapshot must already contain the schema changes of the transaction

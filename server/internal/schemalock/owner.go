@@ -233,7 +233,7 @@ func (m *Manager) drainedAt(ctx context.Context, to keys.NodeID, table catalog.I
 // unlockRequest is the request of callUnlock.
 type unlockRequest struct {
 	lockID
-	// HeldAt is the owner's clock before it has sent the first of these requests (catalog.TableLock.Unlock).
+	// HeldAt is a reading of the owner's clock from just before the release began on the other nodes (catalog.TableLock.Unlock).
 	HeldAt hlc.Stamp `json:"held_at"`
 }
 

@@ -59,13 +59,15 @@ func (co Coordinators) State(t *kv.TxnMeta, lock keys.Key) participant.Coordinat
 	ctx, cancel := context.WithTimeout(context.Background(), gatewayTimeout)
 	defer cancel()
 	call := c.Dialer.Call
-	if catalog.IsAdvisoryKey(lock) { // a node whose disk hangs keeps such locks, so only that node can tell when their transaction has ended
+	if catalog.IsAdvisoryKey(lock) {
+		// A gateway whose disk hangs loses its row locks, but keeps its advisory locks. So ask it whether their transaction has ended.
 		call = c.Dialer.CallUnfit
 	}
 	alive, err := peer.Call[bool](ctx, call, t.GatewayNode, callTxnAlive, t.ID)
 	if err == nil && !alive {
 		var now hlc.Stamp
-		// This call has its own timeout. A slow node may need most of the first one, and its locks would then never be released.
+		// This call has its own timeout. A slow gateway can use up most of ctx for the first call. With a shared timeout, this call would
+		// then always fail, and the gateway's locks would never be released.
 		if now, err = peer.CallWithin[hlc.Stamp](context.Background(), gatewayTimeout, call, t.GatewayNode, clock.Call, peer.None{}); err == nil {
 			err = c.Clock.Receive(now)
 		}

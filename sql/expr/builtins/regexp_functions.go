@@ -55,7 +55,7 @@ func matchKernel(flags regex.Flags, not bool) expr.BatchFn {
 	}
 }
 
-// alphabets has the alphabet of each variant of a function with regular expressions. The function itself has regex.Libc.
+// alphabets maps each variant of a function with regular expressions to its alphabet. The function without a variant uses regex.Libc.
 var alphabets = map[expr.Variant]regex.Alphabet{
 	expr.ASCIILetters: regex.ASCII, expr.POSIXClasses: regex.POSIX, expr.UnicodeClasses: regex.UnicodeFast, expr.ICUClasses: regex.ICU,
 }

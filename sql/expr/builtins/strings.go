@@ -15,7 +15,6 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/spanlite/spanlite/sql/types/normalform"
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
@@ -23,6 +22,7 @@ import (
 	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/normalform"
 )
 
 // text1 defines a function from text to text.

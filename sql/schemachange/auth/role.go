@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/spanlite/spanlite/sql/types/normalform"
 	"github.com/xdg-go/stringprep"
 	"golang.org/x/text/unicode/norm"
 
@@ -21,6 +20,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/normalform"
 )
 
 // turnsOff reports whether the options set a flag to false.

@@ -53,7 +53,7 @@ const (
 	ASCII                       // only ASCII characters have a case or are letters, spaces and so on
 	POSIX                       // the collation pg_c_utf8: the POSIX-compatible classes of Unicode Technical Standard #18
 	UnicodeFast                 // the collation pg_unicode_fast: the standard classes of Unicode Technical Standard #18
-	ICU
+	ICU                         // the collations of ICU
 )
 
 // classTests defines the classes that depend on the alphabet.
