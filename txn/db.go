@@ -83,12 +83,14 @@ type Metrics struct {
 	CommitRounds    atomic.Int64 `help:"Rounds of consensus for which commits have waited."`
 }
 
+const defaultHeartbeatInterval = time.Second
+
 // NewDB returns a DB and starts its background work. The caller must close it.
 func NewDB(cfg Config) *DB {
 	cfg.BufferBytesMax = cmp.Or(cfg.BufferBytesMax, 16<<20)
 	cfg.KeyBytesMax = cmp.Or(cfg.KeyBytesMax, rowBytesMax)
 	cfg.ReadSpansMax = cmp.Or(cfg.ReadSpansMax, 2_000)
-	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, time.Second)
+	cfg.HeartbeatInterval = cmp.Or(cfg.HeartbeatInterval, defaultHeartbeatInterval)
 	cfg.OutcomeWait = cmp.Or(cfg.OutcomeWait, 20*time.Second)
 	cfg.Resolvers = cmp.Or(cfg.Resolvers, max(4, runtime.GOMAXPROCS(0)/4))
 	if cfg.Logger == nil {

@@ -312,8 +312,11 @@ func (h *heartbeat) send(ctx context.Context, db *DB, first bool) error {
 // here is 1.2 s with the default interval. A higher limit could miss an abort. A limit of one interval would cause needless heartbeats.
 func (t *Txn) mayHaveExpired() bool {
 	h := t.heartbeat
-	return h != nil && t.db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > t.db.cfg.HeartbeatInterval*6/5
+	return h != nil && t.db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > overdueAfter(t.db.cfg.HeartbeatInterval)
 }
+
+// overdueAfter returns the age from which a heartbeat counts as missing.
+func overdueAfter(interval time.Duration) time.Duration { return interval * 6 / 5 }
 
 // checkNotExpired must follow each request whose answer depends on t's spilled versions. If t may have been aborted, it sends a heartbeat,
 // and returns its error.
