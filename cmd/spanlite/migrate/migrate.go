@@ -294,7 +294,11 @@ func (m *migration) compare(ctx context.Context, steps ...step) (err error) {
 		m.out.line("The sides differ in %s. Nothing has been switched.", count(m.out.stoppers, "point"))
 		return ErrDiffers
 	}
-	m.out.line("The comparison has found no difference.")
+	if m.SkipChecksums {
+		m.out.line("The comparison has found no difference, but it has not compared the rows of the streamed tables.")
+	} else {
+		m.out.line("The comparison has found no difference.")
+	}
 	return nil
 }
 

@@ -300,7 +300,7 @@ func TestMigrateReports(t *testing.T) {
 	both("CREATE ROLE author; GRANT CREATE ON SCHEMA public TO author")
 	m.run("", 3, "can create objects: author. Other roles own tables, such as public.book.")
 	m.run("--accept --skip-checksums", 0)
-	m.run("--check --skip-checksums", 0)
+	m.run("--check --skip-checksums", 0, "it has not compared the rows")
 	m.run("--finish", 0, "The database on PostgreSQL gets no more changes")
 	require.Equal(t, "3\n3\n", answer(m.target, "UPDATE late SET n = n RETURNING n;\nSELECT nextval('item_id_seq')"))
 }

@@ -151,6 +151,6 @@ func errActive(s *Slot) error {
 func LostError(name string) error {
 	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot read from logical replication slot \"%s\"", name).
 		WithDetail("This slot has been invalidated because it fell behind by more than spanlite.max_slot_age, or was restored from a backup. " +
-			"A forced promotion of a standby also invalidates it.").
+			"A forced promotion of a standby also invalidates it, and so does the first switch of a branch.").
 		WithHint("Drop the slot, create it again, and copy the tables again.")
 }
