@@ -11,19 +11,23 @@ import (
 // if everything that the transaction has read is still unchanged at the new timestamp. MovePrepared verifies these reads itself, because a
 // prepared transaction has no coordinator and can stay prepared for days.
 //
-// It returns the new commit timestamp, or zero if the transaction cannot move.
+// It returns the new commit timestamp, or zero if the transaction cannot move. A read counts as changed if garbage collection may have
+// removed a change.
 func MovePrepared(ctx context.Context, s Sender, rec *TxnRecord, above hlc.Timestamp) (hlc.Timestamp, error) {
 	to := above.Next()
 	if len(rec.Reads) > 0 {
 		meta := rec.Txn
-		meta.WriteTS = to
+		// Garbage collection does not spare the snapshot of a prepared transaction, so the request must not carry it. The ranges still check
+		// their history since Op.RefreshFrom.
+		meta.ReadTS, meta.WriteTS = to, to
 		// If the refresh meets another transaction's write, it must fail at once (WaitError) instead of pushing that transaction too.
 		batch := Batch{Txn: &meta, Wait: WaitError, Ops: make([]Op, len(rec.Reads))}
 		for i, read := range rec.Reads {
 			batch.Ops[i] = Op{Kind: OpRefresh, Key: read.Start, EndKey: read.End, RefreshFrom: rec.Txn.WriteTS}
 		}
 		err := s.Send(ctx, &batch)
-		if _, changed := errors.AsType[*RefreshFailedError](err); changed {
+		_, changed := errors.AsType[*RefreshFailedError](err)
+		if _, forgotten := errors.AsType[*BeforeGCError](err); changed || forgotten {
 			return 0, nil
 		}
 		if err != nil {
