@@ -108,13 +108,17 @@ func (b *block) prepareAs(gid string) error {
 		b.recorder.LogPreparedDrops(b.state.Txn.Catalog)
 	}
 	if err != nil && row != nil && !kv.IsAmbiguous(err) {
-		// Make the identifier available for the next attempt at once. If this fails, its reservation expires soon
-		// (catalog.Prepared.Stands).
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(b.state.Ctx), time.Second)
-		defer cancel()
-		_ = b.srv.forgetGID(ctx, row)
+		b.releaseGID(row)
 	}
 	return err
+}
+
+// releaseGID makes the identifier of row available at once, even if the statement was cancelled. If this fails, the reservation expires
+// soon (catalog.Prepared.Stands).
+func (b *block) releaseGID(row *catalog.Prepared) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.state.Ctx), time.Second)
+	defer cancel()
+	_ = b.srv.forgetGID(ctx, row)
 }
 
 func errPrepareTemporary() error {
@@ -261,7 +265,11 @@ func (b *block) finishPrepared(gid string, commit bool) error {
 	if row.Changes {
 		b.recorder.FinishedPrepared(gid, commit)
 	}
-	return b.srv.forgetGID(b.state.Ctx, row)
+	// The transaction is decided, so the statement must not fail any more.
+	if b.srv.forgetGID(b.state.Ctx, row) != nil {
+		b.releaseGID(row)
+	}
+	return nil
 }
 
 // decidePrepared commits or aborts a prepared transaction while the session certainly has its advisory locks. Such a lock may elect the one

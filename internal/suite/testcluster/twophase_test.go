@@ -1,6 +1,7 @@
 package testcluster
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -35,4 +36,32 @@ func TestPreparedBeyondHistory(t *testing.T) {
 			})
 		})
 	}
+}
+
+// TestTimeoutOfCommitPrepared lets the statement time out at each step. It must not report a failure after it has committed.
+func TestTimeoutOfCommitPrepared(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		s, hasty := connect(t, c, 1), connect(t, c, 2)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 100")
+		exec(t, s, "CREATE TABLE t (k int PRIMARY KEY)")
+		replicated(t, c, 1)
+		c.Net.SetDelay(time.Millisecond, 0)
+		gid := "'p'" // a successful commit must free it
+		for timeout := 1; timeout <= 40; timeout++ {
+			exec(t, s, fmt.Sprintf("BEGIN; INSERT INTO t VALUES (%d); PREPARE TRANSACTION %s", timeout, gid))
+			exec(t, hasty, fmt.Sprint("SET statement_timeout = ", timeout))
+			_, err := hasty.Exec(t.Context(), "COMMIT PREPARED "+gid)
+			exec(t, hasty, "SET statement_timeout = 0")
+			if err == nil {
+				continue
+			}
+			if SQLState(err) != "40003" {
+				require.Empty(t, exec(t, s, fmt.Sprint("SELECT FROM t WHERE k = ", timeout)), "committed despite %v", err)
+			}
+			_, _ = s.Exec(t.Context(), "COMMIT PREPARED "+gid) // fails if the first one has committed
+			gid = fmt.Sprintf("'p%d'", timeout)
+		}
+		require.Equal(t, [][]string{{"40"}}, exec(t, s, "SELECT count(*) FROM t"))
+	})
 }
