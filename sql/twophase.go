@@ -147,12 +147,13 @@ func (srv *Server) reserveGID(ctx context.Context, p *catalog.Prepared) error {
 			if err != nil {
 				return err
 			}
-			rec, err := old.Record(ctx, srv.node.CatalogDB())
-			if err != nil {
-				return err
-			}
-			if old.ID != p.ID && old.Stands(rec) {
-				return sqlstate.New(sqlstate.DuplicateObject, "transaction identifier \"%s\" is already in use", p.GID)
+			if old.ID != p.ID {
+				switch free, err := old.Evict(ctx, srv.node.CatalogDB()); {
+				case err != nil:
+					return err
+				case !free:
+					return sqlstate.New(sqlstate.DuplicateObject, "transaction identifier \"%s\" is already in use", p.GID)
+				}
 			}
 			if err := removeMarks(ctx, t, old); err != nil {
 				return err

@@ -198,6 +198,23 @@ func (p *Prepared) Stands(rec *kv.TxnRecord) bool {
 	return rec != nil && rec.Status == kv.TxnPrepared || time.Since(p.At) < reservationMax && (rec == nil || !rec.Status.Final())
 }
 
+// Evict reports whether another transaction may replace the row. If the reservation has expired, Evict first aborts its transaction.
+// Otherwise a paused node could still prepare it, and without a row, nobody could ever decide it.
+func (p *Prepared) Evict(ctx context.Context, db DB) (free bool, err error) {
+	rec, err := p.Record(ctx, db)
+	if err != nil || p.Stands(rec) {
+		return false, err
+	}
+	if rec == nil || rec.Status.Final() {
+		return true, nil
+	}
+	b := kv.Batch{Ops: []kv.Op{{Kind: kv.OpPushTxn, Key: p.Anchor, PushTxn: &rec.Txn, PushKind: kv.PushAbort}}}
+	if err := db.Send(ctx, &b); err != nil {
+		return false, err
+	}
+	return b.Ops[0].TxnStatus.Final(), nil
+}
+
 // PreparedTransactions returns the rows of all prepared transactions. The result may include rows that remain from crashes. Use
 // Stands to detect them.
 func PreparedTransactions(ctx context.Context, db DB) ([]*Prepared, error) {

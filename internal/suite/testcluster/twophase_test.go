@@ -1,13 +1,18 @@
 package testcluster
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/txn"
 )
 
 // TestPreparedBeyondHistory checks that a prepared SERIALIZABLE transaction blocks no more readers once it is older than the GC TTL.
@@ -63,5 +68,29 @@ func TestTimeoutOfCommitPrepared(t *testing.T) {
 			gid = fmt.Sprintf("'p%d'", timeout)
 		}
 		require.Equal(t, [][]string{{"40"}}, exec(t, s, "SELECT count(*) FROM t"))
+	})
+}
+
+// TestIdentifierOfPausedPrepare pauses PREPARE TRANSACTION after it has reserved its identifier, until another transaction has taken this
+// identifier. The first transaction must then fail, because nobody could ever decide it.
+func TestIdentifierOfPausedPrepare(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		ctx, c := t.Context(), cluster.Start(t, cluster.Options{Nodes: 1})
+		s := connect(t, c, 1)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 1")
+		store, _ := c.Node(1).Catalog()
+		db := txn.NewDB(txn.Config{Sender: store, Clock: c.Node(1).Clock(), Node: 2, HeartbeatInterval: time.Hour})
+		defer db.Close()
+		paused := db.Begin(txn.Options{Isolation: kv.ReadCommitted})
+		defer paused.Close()
+		require.NoError(t, paused.Delete(ctx, catalog.PreparedMarker("p", paused.ID())))
+		err := paused.Prepare(ctx, nil, func(ctx context.Context, id kv.TxnID, anchor keys.Key) error {
+			row := catalog.Prepared{GID: "p", ID: id, Anchor: anchor, At: time.Now()}
+			require.NoError(t, store.Send(ctx, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpPut, Key: catalog.PreparedKey("p"), Value: row.Encode()}}}))
+			time.Sleep(61 * time.Second)
+			exec(t, s, "BEGIN; PREPARE TRANSACTION 'p'")
+			return nil
+		})
+		require.ErrorAs(t, err, new(*kv.TxnAbortedError))
 	})
 }
