@@ -117,7 +117,9 @@ func (s *Store) Send(_ context.Context, b *kv.Batch) error {
 			op.Value, op.Found = s.data[string(op.Key)]
 		case kv.OpIncrement:
 			n, _ := strconv.ParseInt(string(s.data[string(op.Key)]), 10, 64)
-			op.Result = n + op.Delta
+			if op.Result = n; op.Expected == nil || string(op.Expected) == strconv.FormatInt(n, 10) {
+				op.Result += op.Delta
+			}
 			s.data[string(op.Key)] = strconv.AppendInt(nil, op.Result, 10)
 		case kv.OpDelete:
 			delete(s.data, string(op.Key))

@@ -233,10 +233,7 @@ func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent in
 			return first, count, since, nil
 		}
 		if !seq.Cycle && n > 0 {
-			// Give the excess numbers back. Do not retry this after an ambiguous error, because the sequence would then repeat
-			// numbers.
-			back := kv.Batch{Ops: []kv.Op{{Kind: kv.OpIncrement, Key: key, Delta: (count - n) * seq.Increment}}}
-			if err := c.db.Send(ctx, &back); err != nil && !kv.IsAmbiguous(err) {
+			if err := c.removeExcess(ctx, seq, last); err != nil && !kv.IsAmbiguous(err) {
 				return 0, 0, 0, err
 			}
 		}
@@ -282,6 +279,32 @@ func (c *Counters) take(ctx context.Context, seq *catalog.Sequence, n, recent in
 		}
 		n = wanted
 	}
+}
+
+// removeExcess moves a counter that has passed the limit of its sequence back to the final number. last is the counter's latest known
+// value. Each step is conditional, because setval may have moved the counter meanwhile. The sequence would then repeat numbers.
+func (c *Counters) removeExcess(ctx context.Context, seq *catalog.Sequence, last int64) error {
+	for n := excess(seq, last); n > 0; n = excess(seq, last) {
+		b := kv.Batch{Ops: []kv.Op{
+			{Kind: kv.OpIncrement, Key: Key(seq.ID, seq.Incarnation), Delta: -n * seq.Increment, Expected: strconv.AppendInt(nil, last, 10)},
+		}}
+		if err := c.db.Send(ctx, &b); err != nil {
+			return err
+		}
+		last = b.Ops[0].Result
+	}
+	return nil
+}
+
+// excess returns by how many steps last is beyond the limit of a sequence.
+func excess(seq *catalog.Sequence, last int64) int64 {
+	switch {
+	case seq.Increment > 0 && last > seq.Max:
+		return int64((uint64(last)-uint64(seq.Max)-1)/uint64(seq.Increment) + 1)
+	case seq.Increment < 0 && last < seq.Min:
+		return int64((uint64(seq.Min)-uint64(last)-1)/uint64(-seq.Increment) + 1)
+	}
+	return 0
 }
 
 // steps returns how many numbers follow last in a sequence.
