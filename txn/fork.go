@@ -59,7 +59,7 @@ func (f fork) Join() bool {
 	defer f.Discard()
 	t, m := f.t.parent, &f.t.meta
 	if t.status != statusOpen || m.ID != t.meta.ID || m.Epoch != t.meta.Epoch || m.ReadTS != t.meta.ReadTS || m.Seq != t.meta.Seq ||
-		t.mayHaveExpired() {
+		t.heartbeat.overdue(t.db) {
 		return false
 	}
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)

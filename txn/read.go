@@ -180,7 +180,7 @@ func (r *reading) attempt(ctx context.Context, b *kv.Batch) error {
 	err := t.db.cfg.Sender.Send(ctx, b)
 	t.meta.WriteTS = max(t.meta.WriteTS, m.WriteTS)
 	if err == nil {
-		err = t.checkNotExpired(ctx)
+		err = t.heartbeat.confirm(ctx, t.db)
 	}
 	if err == nil && !plain {
 		t.stored.noteCrowd(b.Ops)

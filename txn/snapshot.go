@@ -195,7 +195,7 @@ func (t *Txn) OwnWrites(ctx context.Context, key []byte, since uint32) (spilled 
 			err = t.db.cfg.Sender.Send(ctx, b)
 		}
 		if err == nil {
-			err = t.checkNotExpired(ctx)
+			err = t.heartbeat.confirm(ctx, t.db)
 		}
 		spilled, err = b.Ops[0].OwnWrites(), t.failed(err)
 	}

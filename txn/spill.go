@@ -122,7 +122,7 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 		return err
 	}
 	if t.bulk.by != nil { // the ranges have searched for duplicates, also among the transaction's own versions
-		if err := t.checkNotExpired(ctx); err != nil {
+		if err := t.heartbeat.confirm(ctx, t.db); err != nil {
 			return t.failed(err)
 		}
 	}
@@ -305,26 +305,26 @@ func (h *heartbeat) send(ctx context.Context, db *DB, first bool) error {
 	return err
 }
 
-// mayHaveExpired reports whether the heartbeats have been missing for so long that another transaction may have aborted t. The ranges then
-// remove t's spilled versions and forget t. So a read can succeed without t's own writes, and its result needs a new heartbeat.
-//
-// If this node seems dead, the abort can come 1.25 s after the last heartbeat (a quarter of participant.DefaultExpireAfter). The limit
-// here is 1.2 s with the default interval. A higher limit could miss an abort. A limit of one interval would cause needless heartbeats.
-func (t *Txn) mayHaveExpired() bool {
-	h := t.heartbeat
-	return h != nil && t.db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > overdueAfter(t.db.cfg.HeartbeatInterval)
+// overdue reports whether the heartbeats have been missing for so long that another transaction may have aborted this one. The ranges then
+// remove its spilled versions and forget it. So a read can succeed without the transaction's own writes, and its result needs a new heartbeat.
+// h is nil if the transaction has stored nothing.
+func (h *heartbeat) overdue(db *DB) bool {
+	return h != nil && db.cfg.Clock.Now().Sub(hlc.Timestamp(h.confirmed.Load())) > overdueAfter(db.cfg.HeartbeatInterval)
 }
 
 // overdueAfter returns the age from which a heartbeat counts as missing.
+//
+// If this node seems dead, the abort can come 1.25 s after the last heartbeat (a quarter of participant.DefaultExpireAfter). The limit
+// here is 1.2 s with the default interval. A higher limit could miss an abort. A limit of one interval would cause needless heartbeats.
 func overdueAfter(interval time.Duration) time.Duration { return interval * 6 / 5 }
 
-// checkNotExpired must follow each request whose answer depends on t's spilled versions. If t may have been aborted, it sends a heartbeat,
-// and returns its error.
-func (t *Txn) checkNotExpired(ctx context.Context) error {
-	if !t.mayHaveExpired() {
+// confirm must follow each request whose answer depends on the transaction's spilled versions. If a heartbeat is overdue, confirm sends one,
+// and returns its error. h may be nil.
+func (h *heartbeat) confirm(ctx context.Context, db *DB) error {
+	if !h.overdue(db) {
 		return nil
 	}
-	return t.heartbeat.send(ctx, t.db, false)
+	return h.send(ctx, db, false)
 }
 
 // firstBeatTries limits the attempts to send the first heartbeat, which creates the transaction record.
