@@ -131,7 +131,7 @@ func (c *cluster) prepare(db *txn.DB) (*kv.TxnMeta, error) {
 	return tx.Meta(), tx.Prepare(ctx, nil, func(context.Context, kv.TxnID, keys.Key) error { return nil })
 }
 
-// TestRollbackAfterCommitPrepared checks that ROLLBACK PREPARED fails if another session has committed since it read the record.
+// TestRollbackAfterCommitPrepared checks that a decision fails if another session has committed since the record was read.
 func TestRollbackAfterCommitPrepared(t *testing.T) {
 	for _, forgotten := range []bool{false, true} {
 		ctx, c := t.Context(), newCluster(t, txn.Config{})
@@ -142,7 +142,9 @@ func TestRollbackAfterCommitPrepared(t *testing.T) {
 		if forgotten {
 			c.forgetOutcomes()
 		}
-		require.ErrorAs(t, c.db.FinishPrepared(ctx, rec, false, 0), new(*kv.TxnAbortedError))
+		for _, commit := range []bool{false, true} {
+			require.ErrorAs(t, c.db.FinishPrepared(ctx, rec, commit, 0), new(*kv.TxnAbortedError))
+		}
 		require.Equal(t, "a=x ", c.now("a", "b"))
 	}
 }

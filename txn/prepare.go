@@ -212,10 +212,10 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
 		}
 		err := db.cfg.Sender.Send(ctx, &b)
+		if _, removed := errors.AsType[*kv.StaleCommitError](err); removed || err == nil && b.Ops[0].TxnStatus != j.status {
+			err = &kv.TxnAbortedError{ID: meta.ID, Reason: "another session has decided it"}
+		}
 		if err == nil {
-			if b.Ops[0].TxnStatus != j.status {
-				return &kv.TxnAbortedError{ID: meta.ID, Reason: "another session has decided it"}
-			}
 			j.meta.WriteTS = meta.WriteTS
 			db.cfg.Clock.Update(meta.WriteTS)
 			break
