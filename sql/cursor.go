@@ -104,7 +104,16 @@ func (c *cursor) allowCurrentOf(p *plan.Physical, locks bool) {
 	}
 }
 
+// noteChange precedes each move of the cursor, and its end. No rollback restores the cursor of an earlier transaction, so the work that
+// uses it cannot be repeated. The cursor of a PL/pgSQL loop is an exception, because a repeated loop opens a new one.
+func (c *cursor) noteChange() {
+	if c.kept && !c.looped {
+		c.portals.state.Effects.Irrevocably()
+	}
+}
+
 func (c *cursor) close() {
+	c.noteChange()
 	if c.mark != nil {
 		c.mark.Close()
 	}
@@ -314,6 +323,7 @@ func (c *cursor) enter() (leave func()) {
 	if c.run != nil {
 		c.portals.state.UpdateNested(c.run.Eval())
 	}
+	c.noteChange()
 	c.active, c.fetched = true, c.portals.tick()
 	return func() { c.active = false }
 }

@@ -1,0 +1,42 @@
+package testcluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/spanlite/spanlite/spanlitetest/cluster"
+)
+
+// TestHeldCursorPreventsRepetition lets a transaction meet a conflict after it has used the cursor of an earlier one. A rollback does not
+// restore that cursor, so a second attempt would skip a row, or miss the cursor.
+func TestHeldCursorPreventsRepetition(t *testing.T) {
+	const update = "UPDATE t SET v = v + 10"
+	for name, text := range map[string]string{
+		"message":   "FETCH c; SELECT FROM t; " + update,
+		"function":  "DO $$DECLARE c refcursor := 'c'; n int; BEGIN FETCH c INTO n; PERFORM FROM t; UPDATE t SET v = v + n; END$$",
+		"close":     "CLOSE c; SELECT FROM t; " + update,
+		"close all": "SELECT name FROM pg_cursors; CLOSE ALL; SELECT FROM t; " + update,
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				c := cluster.Start(t, cluster.Options{Nodes: 1})
+				s, other := connect(t, c, 1), connect(t, c, 1)
+				exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
+				exec(t, s, "SET default_transaction_isolation = 'repeatable read'")
+				exec(t, s, "DECLARE c CURSOR WITH HOLD FOR VALUES (10), (20)")
+				exec(t, other, "BEGIN; UPDATE t SET v = 1")
+				done := make(chan error)
+				go func() {
+					_, err := s.Exec(t.Context(), text)
+					done <- err
+				}()
+				time.Sleep(time.Second)
+				exec(t, other, "COMMIT")
+				err := <-done
+				require.Equal(t, "40001", SQLState(err), "error %v, table %v", err, exec(t, other, "TABLE t"))
+			})
+		})
+	}
+}
