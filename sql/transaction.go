@@ -213,7 +213,7 @@ func (b *block) ended(committed bool) {
 	}
 	for _, p := range b.portals.named {
 		if p.cursor != nil {
-			p.cursor.kept = true
+			p.cursor.kept, p.savepoints = true, 0
 		}
 	}
 	b.state.Vars.EndTxn(committed)

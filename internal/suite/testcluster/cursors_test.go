@@ -40,3 +40,13 @@ func TestHeldCursorPreventsRepetition(t *testing.T) {
 		})
 	}
 }
+
+// TestHeldCursorForgetsSavepoints checks that the savepoints of later transactions do not close a cursor that was declared after a savepoint.
+func TestHeldCursorForgetsSavepoints(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
+		exec(t, s, "BEGIN; SAVEPOINT a; DECLARE c CURSOR WITH HOLD FOR VALUES (1); COMMIT")
+		exec(t, s, "BEGIN; SAVEPOINT b; ROLLBACK TO b; COMMIT")
+		require.Equal(t, [][]string{{"1"}}, exec(t, s, "FETCH c"))
+	})
+}
