@@ -11,6 +11,8 @@ type Scroll struct {
 	cursor *Cursor
 	rows   *run.RowStore
 	done   bool
+	// err is set once rows could not be stored. The query cannot return them again, so no further rows may be read.
+	err error
 }
 
 // NewScroll returns a Scroll of the remaining rows of an execution. It takes ownership of c. If c is nil, the Scroll is empty.
@@ -51,6 +53,9 @@ func (s *Scroll) Materialize() error {
 func (s *Scroll) Len() int { return s.rows.Len() }
 
 func (s *Scroll) read() error {
+	if s.err != nil {
+		return s.err
+	}
 	b, err := s.cursor.Next()
 	if err != nil {
 		return err
@@ -60,7 +65,8 @@ func (s *Scroll) read() error {
 		s.cursor.Close()
 		return nil
 	}
-	return s.rows.Add(b)
+	s.err = s.rows.Add(b)
+	return s.err
 }
 
 // Close releases memory and files.

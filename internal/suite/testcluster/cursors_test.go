@@ -50,3 +50,30 @@ func TestHeldCursorForgetsSavepoints(t *testing.T) {
 		require.Equal(t, [][]string{{"1"}}, exec(t, s, "FETCH c"))
 	})
 }
+
+// TestCursorFailsAfterLosingRows catches the error of a cursor that cannot store its rows. Later fetches must not skip these rows.
+func TestCursorFailsAfterLosingRows(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
+		exec(t, s, "SET work_mem = '64kB'; SET temp_file_limit = '64kB'")
+		_, err := s.Exec(t.Context(), `DO $$
+			DECLARE
+				c CURSOR FOR SELECT g, repeat('x', 200) || g FROM generate_series(1, 9000) g WHERE g % 3 <> 0;
+				r record; n int := 0; errors int := 0;
+			BEGIN
+				OPEN c;
+				LOOP
+					BEGIN
+						FETCH c INTO r;
+						EXIT WHEN NOT FOUND;
+						n := n + 1;
+					EXCEPTION WHEN configuration_limit_exceeded THEN
+						errors := errors + 1;
+						IF errors = 100 THEN RAISE; END IF;
+					END;
+				END LOOP;
+				RAISE 'the cursor has ended after % of 6000 rows', n;
+			END$$`)
+		require.Equal(t, "53400", SQLState(err), "%v", err)
+	})
+}
