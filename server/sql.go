@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/kv/branch"
 	"github.com/spanlite/spanlite/kv/encryption"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/server/backupjob"
 	"github.com/spanlite/spanlite/server/internal/census"
 	"github.com/spanlite/spanlite/server/internal/machine"
@@ -143,9 +144,14 @@ func (n *Node) openCatalog(ctx context.Context, l *sqllayer.Layer) (err error) {
 	l.SchemaLocks = schemaLocks
 	sqllayer.AnswerSchemaLocks(c.Calls, schemaLocks)
 	clusterViews := views.All(&views.Sources{Cluster: c.View, Policies: c.policies, Findings: n.diagnosis.Findings, SQL: l})
+	var witnesses lease.Witnesses = c.witnesses
+	if invariant.Mutated(invariant.EternalLease) || invariant.Mutated(invariant.WholeLease) {
+		// Witnesses end the catalog lease of an isolated node together with its range leases. Its clients would never reach the planted fault.
+		witnesses = nil
+	}
 	l.Catalog, err = openWithRetry(ctx, lease.Open, lease.Config{
 		DB: catalogDB, Node: c.Identity.Node, Virtual: system.NewSchemas(clusterViews...), Logger: p.log,
-		Alone: c.Alone, ClockMayLag: c.Clock.MayLag, Witnesses: c.witnesses, Site: l.Standby.Site(),
+		Alone: c.Alone, ClockMayLag: c.Clock.MayLag, Witnesses: witnesses, Site: l.Standby.Site(),
 		Acquired: func(ctx context.Context, src *lease.Source) error {
 			if err := p.role.confirmMembership(ctx, c.member); err != nil {
 				return err
