@@ -701,6 +701,9 @@ func (s *Source) renew(ctx context.Context) error {
 	}
 	ended, err := s.write(writing, &r)
 	if err != nil {
+		if ended { // the next renewal will find the row as this node expects it, and must not take that for an unbroken lease
+			s.term.Store(&term{})
+		}
 		return fmt.Errorf("renew the catalog lease: %w", err)
 	}
 	if old.expires != hlc.Max && (ended || s.cfg.DB.Now() >= old.expires) {

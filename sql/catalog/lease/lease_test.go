@@ -371,3 +371,43 @@ func TestOpenAfterTimeout(t *testing.T) {
 	defer s.Close()
 	require.NoError(t, s.Check())
 }
+
+// lossyDB loses the answer to the next successful write of a lease, once lose is set.
+type lossyDB struct {
+	*catalogtest.Store
+	lose atomic.Bool
+}
+
+func (d *lossyDB) Send(ctx context.Context, b *kv.Batch) error {
+	err := d.Store.Send(ctx, b)
+	if err == nil && b.Ops[0].Kind == kv.OpCompareAndPut && d.lose.Swap(false) {
+		return &kv.AmbiguousError{Cause: context.DeadlineExceeded}
+	}
+	return err
+}
+
+// TestEndedLeaseAndLostAnswer lets a node learn that others have ended its lease, in a renewal that then fails. The next renewal must still
+// read the changes that have not waited for the node.
+func TestEndedLeaseAndLostAnswer(t *testing.T) {
+	s, p := newStore(), &promises{}
+	p.promise(1, s.Now().Add(time.Second))
+	a, db := openSupported(t, s, 1, false, p), &lossyDB{Store: s}
+	cfg := a.cfg
+	cfg.DB, cfg.Node = db, 2
+	b, err := Open(t.Context(), cfg)
+	require.NoError(t, err)
+	defer b.Close()
+
+	s.Advance(2 * time.Second)
+	p.mu.Lock()
+	p.over = 1
+	p.mu.Unlock()
+	require.True(t, ended(t, a, 2))
+	id := a.addSchema(t, "x")
+
+	p.promise(2, s.Now().Add(time.Second))
+	db.lose.Store(true)
+	require.Error(t, b.renew(t.Context()))
+	require.NoError(t, b.renew(t.Context()))
+	require.NotNil(t, b.Snapshot().ByID(id))
+}
