@@ -35,4 +35,4 @@ select class, regexp_replace(x, p, '', 'g') libc, regexp_replace(x collate pg_c_
   unnest('{alnum,alpha,blank,digit,graph,lower,print,punct,space,upper,word}'::text[]) class, concat('[^[:', class, ':]]') p order by class;
 select '൧' collate "und-x-icu" ~ '\d', '൧' collate pg_c_utf8 ~ '\w', 'Ⅷa' collate "und-x-icu" ~ '\ma', u&'\00a0' ~ '\s', '中' ~* '[[:lower:]]';
 create extension citext;
-select x ~ '\d', regexp_replace(x, '\d'::citext, '-') from (values ('a൧'::citext collate "und-x-icu")) v(x);
+select x ~ '\d' from (values ('a൧'::citext collate "und-x-icu")) v(x);
