@@ -162,11 +162,12 @@ func (m *Manager) handleExpect(ctx context.Context, req lease.Expectation) (lock
 }
 
 // handleTakeUp handles the message that a schema change on another node has committed. It refreshes this node's catalog, and then releases
-// all schema locks of this transaction.
+// all schema locks of this transaction. It answers after the clock uncertainty has passed (Manager.TakeUp).
 func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockReply, error) {
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
 	}
+	width := m.cfg.Clock.Width() // it may shrink during the refresh, but the running statements keep theirs
 	if err := m.catalog.RefreshWith(ctx, req.Rows); err != nil {
 		return lockReply{}, err
 	}
@@ -174,7 +175,7 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	for _, id := range m.locks.keptFor(req.Txn) {
 		m.release(id, m.latest())
 	}
-	return lockReply{Drained: true}, nil
+	return lockReply{Drained: true}, kv.Sleep(ctx, max(width, m.cfg.Clock.Width()))
 }
 
 func (m *Manager) handleUnlock(ctx context.Context, req unlockRequest) (peer.None, error) {

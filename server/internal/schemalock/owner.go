@@ -164,14 +164,22 @@ type takeUpRequest struct {
 }
 
 // TakeUp implements change.Peers.
+//
+// A statement that has begun just before its node got a REVOKE can still see commits until the end of its uncertainty interval. If the client
+// wrote a secret at once after the REVOKE, that statement could read it. So each node lets its clock uncertainty pass before the change is acknowledged.
 func (m *Manager) TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row) error {
+	certain := time.Now().Add(m.cfg.Clock.Width())
 	_, err := m.atAllUsers(ctx, change.SchemaLockRequest{}, func(ctx context.Context, to keys.NodeID) error {
 		return m.drainedAt(ctx, to, 0, callTakeUp, takeUpRequest{committed, rows}, func() bool { return false })
 	})
-	if err == nil {
-		m.locks.disown(committed)
+	if err != nil {
+		return err
 	}
-	return err
+	m.locks.disown(committed)
+	if left := time.Until(certain); left > 0 && !m.cfg.Clock.Alone() {
+		return kv.Sleep(ctx, left)
+	}
+	return nil
 }
 
 // drainedAt waits until the transactions on another node that conflict with a schema change have ended. It repeats an RPC until the node
