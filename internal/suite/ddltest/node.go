@@ -48,11 +48,13 @@ type singleNode struct{}
 func (singleNode) SchemaLock(context.Context, change.SchemaLockRequest) (func(context.Context), error) {
 	return func(context.Context) {}, nil
 }
-func (singleNode) Drain(context.Context, catalog.Users, catalog.Waiter) error         { return nil }
-func (singleNode) Expect(context.Context, kv.TxnID, hlc.Timestamp) error              { return nil }
-func (singleNode) TakeUp(context.Context, kv.TxnID, map[catalog.ID]catalog.Row) error { return nil }
-func (singleNode) Keep(kv.TxnMeta, []catalog.PreparedTable)                           {}
-func (singleNode) Decided(context.Context, kv.TxnID)                                  {}
+func (singleNode) Drain(context.Context, catalog.Users, catalog.Waiter) error { return nil }
+func (singleNode) Expect(context.Context, kv.TxnID, hlc.Timestamp) error      { return nil }
+func (singleNode) TakeUp(context.Context, kv.TxnID, map[catalog.ID]catalog.Row, bool) error {
+	return nil
+}
+func (singleNode) Keep(kv.TxnMeta, []catalog.PreparedTable) {}
+func (singleNode) Decided(context.Context, kv.TxnID)        {}
 func (singleNode) CheckPlacement(context.Context, change.Placement, change.Placement) error {
 	return sqlstate.Unsupported("a placement policy")
 }

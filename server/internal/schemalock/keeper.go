@@ -162,7 +162,7 @@ func (m *Manager) handleExpect(ctx context.Context, req lease.Expectation) (lock
 }
 
 // handleTakeUp handles the message that a schema change on another node has committed. It refreshes this node's catalog, and then releases
-// all schema locks of this transaction. It answers after the clock uncertainty has passed (Manager.TakeUp).
+// all schema locks of this transaction. With req.Settle, it answers after the clock uncertainty has passed (Manager.TakeUp).
 func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockReply, error) {
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
@@ -174,6 +174,9 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	m.catalog.Forget(req.Txn)
 	for _, id := range m.locks.keptFor(req.Txn) {
 		m.release(id, m.latest())
+	}
+	if !req.Settle {
+		return lockReply{Drained: true}, nil
 	}
 	return lockReply{Drained: true}, kv.Sleep(ctx, max(width, m.cfg.Clock.Width()))
 }

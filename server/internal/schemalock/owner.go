@@ -161,22 +161,24 @@ func (m *Manager) Expect(ctx context.Context, id kv.TxnID, deadline hlc.Timestam
 type takeUpRequest struct {
 	Txn  kv.TxnID                   `json:"txn"`
 	Rows map[catalog.ID]catalog.Row `json:"rows,omitempty"`
+	// Settle is as in change.Peers.TakeUp.
+	Settle bool `json:"settle,omitempty"`
 }
 
 // TakeUp implements change.Peers.
 //
 // A statement that has begun just before its node got a REVOKE can still see commits until the end of its uncertainty interval. If the client
-// wrote a secret at once after the REVOKE, that statement could read it. So each node lets its clock uncertainty pass before the change is acknowledged.
-func (m *Manager) TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row) error {
+// wrote a secret at once after the REVOKE, that statement could read it. So with settle, each node first lets its clock uncertainty pass.
+func (m *Manager) TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row, settle bool) error {
 	certain := time.Now().Add(m.cfg.Clock.Width())
 	_, err := m.atAllUsers(ctx, change.SchemaLockRequest{}, func(ctx context.Context, to keys.NodeID) error {
-		return m.drainedAt(ctx, to, 0, callTakeUp, takeUpRequest{committed, rows}, func() bool { return false })
+		return m.drainedAt(ctx, to, 0, callTakeUp, takeUpRequest{committed, rows, settle}, func() bool { return false })
 	})
 	if err != nil {
 		return err
 	}
 	m.locks.disown(committed)
-	if left := time.Until(certain); left > 0 && !m.cfg.Clock.Alone() {
+	if left := time.Until(certain); settle && left > 0 && !m.cfg.Clock.Alone() {
 		return kv.Sleep(ctx, left)
 	}
 	return nil

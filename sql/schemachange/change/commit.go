@@ -90,6 +90,16 @@ func mustBeExpected(coll *catalog.Collection) bool {
 	return false
 }
 
+// changesUnlocked reports whether statements may still run with the earlier version of an object that the transaction has changed, as after REVOKE.
+func changesUnlocked(coll *catalog.Collection) bool {
+	for was := range coll.EachChange {
+		if was != nil && !coll.Locks.Excludes(was.Head().ID, catalog.UseRead) {
+			return true
+		}
+	}
+	return false
+}
+
 // AfterCommit publishes the changes of a committed transaction on this node and informs the others. It also starts the deletion
 // of data of dropped objects in the background.
 //
@@ -108,7 +118,7 @@ func (e *Node) AfterCommit(ctx context.Context, coll *catalog.Collection) (warni
 	changes := coll.Changes()
 	c := commit{txn: coll.Locks.Holder().ID, before: e.Config.DB.Now(), lifts: coll.Locks.TakeLifts()}
 	if !e.Config.Source.Alone() {
-		c.rows = catalog.RowsOf(changes)
+		c.rows, c.settle = catalog.RowsOf(changes), changesUnlocked(coll)
 	}
 	err := e.Config.Source.Publish(ctx, changes)
 	if err == nil {
@@ -143,6 +153,8 @@ type commit struct {
 	before hlc.Timestamp
 	rows   map[catalog.ID]catalog.Row
 	lifts  []func(context.Context)
+	// settle is as in Peers.TakeUp.
+	settle bool
 }
 
 // awaitOthers waits until each other node has the changes of a commit, or has lost its catalog lease.
@@ -152,7 +164,7 @@ type commit struct {
 func (e *Node) awaitOthers(ctx context.Context, c commit) (warning *sqlstate.Error) {
 	calling, cancel := context.WithTimeout(context.WithoutCancel(ctx), takeUpTimeout)
 	defer cancel()
-	err := e.Config.Peers.TakeUp(calling, c.txn, c.rows)
+	err := e.Config.Peers.TakeUp(calling, c.txn, c.rows, c.settle)
 	runLifts(calling, c.lifts)
 	if err != nil {
 		// A node can keep its lease although it does not answer this one. Its lease says how recent its catalog is.
@@ -197,7 +209,7 @@ func (e *Node) AfterPrepared(ctx context.Context, p *catalog.Prepared) (warning 
 	if !p.Changes {
 		return nil
 	}
-	return e.awaitOthers(ctx, commit{txn: p.ID, before: committed})
+	return e.awaitOthers(ctx, commit{txn: p.ID, before: committed, settle: true})
 }
 
 // AfterUnknown handles a transaction whose commit has an unknown outcome. It keeps the schema locks until the node has read the

@@ -110,8 +110,8 @@ type Peers interface {
 
 	// TakeUp waits until every other node has updated its catalog snapshot, or has lost the right to use it. It also releases the
 	// schema locks of a committed transaction, so that their lifts have nothing to do if it succeeds. rows are descriptors that the
-	// transaction has written.
-	TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row) error
+	// transaction has written. With settle, it also waits until the running statements of all nodes can see no later commit.
+	TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row, settle bool) error
 
 	// Keep is called when a transaction has been prepared. This node then blocks other users of the given tables. The locks on other
 	// nodes remain even if this node stops. Nodes that start later find the locks in the catalog (catalog.Prepared).
