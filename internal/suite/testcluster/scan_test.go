@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -63,12 +64,16 @@ func TestWorkStaysWithData(t *testing.T) {
 			exec(t, near, fmt.Sprintf("INSERT INTO t SELECT i, i, md5(i::text) FROM generate_series(%d, %d) i", from, to))
 			exec(t, far, "ANALYZE t")
 			for _, text := range statements {
-				moveLease(t, c, id, 3)
-				moveLease(t, c, id, 1) // the lease stays for some time
-				before := c.Net.Sent(cluster.HostName(1), cluster.HostName(2))
-				got := exec(t, far, text)
-				bytes = append(bytes, c.Net.Sent(cluster.HostName(1), cluster.HostName(2))-before)
-				require.Equal(t, exec(t, near, "SET spanlite.fast_paths = off; "+text), got)
+				var counts []int64 // a heartbeat can add its bytes to one of them
+				for range 3 {
+					moveLease(t, c, id, 3)
+					moveLease(t, c, id, 1) // the lease stays for some time
+					before := c.Net.Sent(cluster.HostName(1), cluster.HostName(2))
+					got := exec(t, far, text)
+					counts = append(counts, c.Net.Sent(cluster.HostName(1), cluster.HostName(2))-before)
+					require.Equal(t, exec(t, near, "SET spanlite.fast_paths = off; "+text), got)
+				}
+				bytes = append(bytes, slices.Min(counts))
 			}
 			exec(t, far, "ANALYZE t")
 			require.Equal(t, [][]string{{fmt.Sprint(to)}}, exec(t, far, "SELECT reltuples::int FROM pg_class WHERE relname = 't'"))
