@@ -331,8 +331,11 @@ type EndTxn struct {
 	// lists, for the cleanup.
 	Joint bool
 	// Prepare sets the transaction record to PREPARED instead of COMMITTED, for PREPARE TRANSACTION. A later request commits or aborts the
-	// transaction. The abort sets Prepare too. If the record is gone, it then has no effect, and returns the status TxnUnknown.
+	// transaction.
 	Prepare bool
+	// NeedsRecord makes an abort return the status TxnUnknown, without any effect, if the transaction has no record. Another session may
+	// have committed a prepared transaction, and removed its record.
+	NeedsRecord bool
 	// Reads has the spans to verify if the commit timestamp must move.
 	Reads []keys.Span
 	// ReadsComplete is false if Reads is incomplete, because the transaction has read too many spans to remember. The range then cannot

@@ -504,7 +504,7 @@ func appendEndTxn(dst []byte, e *EndTxn) []byte {
 	dst = appendSpans(dst, e.Intents)
 	dst = appendInFlight(dst, e.InFlight)
 	dst = appendOptBytes(dst, e.Memo)
-	dst = appendBool(appendU64(dst, uint64(e.SentAt)), e.Prepare)
+	dst = appendBool(appendBool(appendU64(dst, uint64(e.SentAt)), e.Prepare), e.NeedsRecord)
 	return appendU64(dst, uint64(e.Deadline))
 }
 
@@ -526,7 +526,7 @@ func (r *WireReader) endTxn() *EndTxn {
 	e.InFlight = r.inFlight()
 	e.Memo = r.optBytes()
 	e.SentAt = r.TS()
-	e.Prepare = r.bool()
+	e.Prepare, e.NeedsRecord = r.bool(), r.bool()
 	e.Deadline = r.TS()
 	return e
 }

@@ -89,7 +89,7 @@ func sampleBatch() *Batch {
 			Reads:   []keys.Span{{Start: keys.Key("r"), End: keys.Key("s")}},
 			Locks:   []LockedKey{{Key: keys.Key("l"), Strength: LockShare, ReadTS: 3, Seq: 4, Until: 5}},
 			Intents: []keys.Span{{Start: keys.Key("i")}}, InFlight: []InFlightWrite{{keys.Key("f"), 6}},
-			SentAt: 17, Deadline: 78, Prepare: true,
+			SentAt: 17, Deadline: 78, Prepare: true, NeedsRecord: true,
 		}},
 		{Kind: OpPushTxn, Key: keys.Key("k"), PushTxn: sampleTxn(), PushKind: PushAbort, Reply: Reply{PushedTS: 13}},
 		{Kind: OpResolveIntent, Key: keys.Key("k"), PushTxn: sampleTxn(), TxnStatus: TxnCommitted, Commit: true},

@@ -206,7 +206,7 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	var lost error // the error of an attempt whose answer was lost
 	for attempt := 0; ; attempt++ {
 		meta := j.meta // a copy, because the reply may change its timestamp
-		end := kv.EndTxn{Commit: commit, Prepare: !commit, Intents: rec.Intents, ReadsComplete: true, Deadline: deadline}
+		end := kv.EndTxn{Commit: commit, NeedsRecord: true, Intents: rec.Intents, ReadsComplete: true, Deadline: deadline}
 		b := kv.Batch{
 			Txn: &meta, GatewayNode: db.cfg.Node,
 			Ops: []kv.Op{{Kind: kv.OpEndTxn, Key: meta.Anchor, End: &end}},
@@ -220,7 +220,8 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			db.cfg.Clock.Update(meta.WriteTS)
 			break
 		}
-		// A transaction is decided only once, so it is safe to send the request again.
+		// A transaction is decided only once, so it is safe to send the request again. A late request settles a lost answer: the record
+		// is still PREPARED, and the earlier attempt has the same deadline, so it can no longer succeed.
 		switch {
 		case kv.IsAmbiguous(err):
 			lost = err

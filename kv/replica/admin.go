@@ -64,14 +64,12 @@ func (r *Replica) runExclusive(ctx context.Context, expect uint64, quiet *keys.S
 			r.release(guard)
 			continue
 		}
-		if restored := r.runningLockSearch(); restored != nil { // the lease has begun after lockAdmin
+		if r.runningLockSearch() != nil { // the lease has begun after lockAdmin
 			r.release(guard)
-			select {
-			case <-restored:
-				continue
-			case <-ctx.Done():
-				return nil, context.Cause(ctx)
+			if err := r.awaitLockSearch(ctx); err != nil {
+				return nil, err
 			}
+			continue
 		}
 		d := r.desc.Load()
 		if expect != 0 && d.Generation != expect {
@@ -115,13 +113,21 @@ func (r *Replica) runningLockSearch() <-chan struct{} {
 	}
 }
 
-func (r *Replica) lockAdmin(ctx context.Context) error {
-	if restored := r.runningLockSearch(); restored != nil { // a transfer, a split or a merge must pass on all row locks
+// awaitLockSearch waits until the leaseholder knows the row locks of its predecessor. A transfer, a split or a merge must pass them all on.
+func (r *Replica) awaitLockSearch(ctx context.Context) error {
+	if restored := r.runningLockSearch(); restored != nil {
 		select {
 		case <-restored:
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		}
+	}
+	return nil
+}
+
+func (r *Replica) lockAdmin(ctx context.Context) error {
+	if err := r.awaitLockSearch(ctx); err != nil {
+		return err
 	}
 	select {
 	case r.admin <- struct{}{}:

@@ -2,8 +2,8 @@ package replica
 
 import (
 	"encoding/binary"
-	"errors"
 
+	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/raftgroup"
 )
 
@@ -20,8 +20,6 @@ type handoverPiece struct {
 	data          []byte
 }
 
-const handoverPieceHeaderLen = 8 + 8
-
 func (p handoverPiece) encode() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(p.offset))
 	return append(binary.LittleEndian.AppendUint64(b, uint64(p.total)), p.data...)
@@ -29,10 +27,10 @@ func (p handoverPiece) encode() []byte {
 
 // decodeHandoverPiece returns a piece whose data aliases b.
 func decodeHandoverPiece(b []byte) (handoverPiece, error) {
-	if len(b) < handoverPieceHeaderLen {
-		return handoverPiece{}, errors.New("handover of locks has no header")
-	}
-	return handoverPiece{int(binary.LittleEndian.Uint64(b)), int(binary.LittleEndian.Uint64(b[8:])), b[handoverPieceHeaderLen:]}, nil
+	r := kv.NewWireReader(b)
+	p := handoverPiece{offset: int(r.U64()), total: int(r.U64())}
+	p.data = r.Take(r.Len())
+	return p, r.Done()
 }
 
 // lockHandover collects the pieces of one handover. The zero value has none.

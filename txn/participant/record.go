@@ -96,7 +96,7 @@ func (e *evaluation) endTxn(o *kv.Op) error {
 	if err != nil {
 		return err
 	}
-	if rec != nil && rec.Status == kv.TxnPrepared && !(end.Prepare && end.Commit) {
+	if rec != nil && rec.Status == kv.TxnPrepared && !end.Prepare {
 		// An abort has no timestamp, and a SERIALIZABLE transaction commits at an old one. So the deadline limits the time of the decision.
 		if err := checkDeadline(end, e.req.Now); err != nil {
 			return err
@@ -213,8 +213,8 @@ func (e *evaluation) abort(o *kv.Op, rec *kv.TxnRecord) error {
 		o.TxnStatus = kv.TxnCommitted // a record is decided only once (I11)
 		return nil
 	}
-	if rec == nil && end.Prepare {
-		o.TxnStatus = kv.TxnUnknown // another session has decided the prepared transaction, and may have committed it
+	if rec == nil && end.NeedsRecord {
+		o.TxnStatus = kv.TxnUnknown
 		return nil
 	}
 	e.st.ended, e.st.status = true, kv.TxnAborted
