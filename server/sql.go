@@ -145,13 +145,18 @@ func (n *Node) openCatalog(ctx context.Context, l *sqllayer.Layer) (err error) {
 	sqllayer.AnswerSchemaLocks(c.Calls, schemaLocks)
 	clusterViews := views.All(&views.Sources{Cluster: c.View, Policies: c.policies, Findings: n.diagnosis.Findings, SQL: l})
 	var witnesses lease.Witnesses = c.witnesses
-	if invariant.Mutated(invariant.EternalLease) || invariant.Mutated(invariant.WholeLease) {
-		// Witnesses end the catalog lease of an isolated node together with its range leases. Its clients would never reach the planted fault.
+	latest := c.Clock.Latest
+	switch {
+	case invariant.Mutated(invariant.EternalLease), invariant.Mutated(invariant.WholeLease):
+		// A node loses its catalog lease together with its range leases. Its clients would never reach the planted fault.
 		witnesses = nil
+		fallthrough
+	case invariant.Mutated(invariant.WholeCatalogLease):
+		latest = func(now hlc.Timestamp) hlc.Timestamp { return now }
 	}
 	l.Catalog, err = openWithRetry(ctx, lease.Open, lease.Config{
 		DB: catalogDB, Node: c.Identity.Node, Virtual: system.NewSchemas(clusterViews...), Logger: p.log,
-		Alone: c.Alone, ClockMayLag: c.Clock.MayLag, Witnesses: witnesses, Site: l.Standby.Site(),
+		Alone: c.Alone, Latest: latest, Witnesses: witnesses, Site: l.Standby.Site(),
 		Acquired: func(ctx context.Context, src *lease.Source) error {
 			if err := p.role.confirmMembership(ctx, c.member); err != nil {
 				return err

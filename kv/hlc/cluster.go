@@ -61,6 +61,9 @@ func (c *Clock) Adjust(f func(*Interval)) Interval {
 		c.doubt()
 	}
 	valid, steady := i.Valid(), i.steady
+	if valid && i.Width() <= MaxWidth {
+		c.earlierLatest.Raise(c.skipped(i.Latest).Add(slack))
+	}
 	switch f(&i); {
 	case !valid && i.Valid():
 		i.Guess, i.issued = 0, c.Unskipped(c.Peek())
@@ -159,17 +162,6 @@ func (c *Clock) TakeClients() bool { return c.clients.Swap(false) }
 // Synchronized reports whether the node knows the cluster's time.
 func (c *Clock) Synchronized() bool { return c.Latest(0) != Max }
 
-// MayLag reports whether the clock may have stood still, for example because the machine was suspended. Now can then be behind the cluster's
-// time by any amount, so it cannot show that a lease is still valid. This ends when the node has learned the time again.
-func (c *Clock) MayLag() bool {
-	i := c.interval.Load()
-	if i != nil && i.suspended(c.machine.Now()) {
-		c.doubt()
-		return true
-	}
-	return i != nil && !i.steady
-}
-
 // Width returns the clock uncertainty: how far another node's clock may be ahead of this one. It returns MaxWidth if this node is not
 // synchronized.
 func (c *Clock) Width() time.Duration {
@@ -178,6 +170,13 @@ func (c *Clock) Width() time.Duration {
 	}
 	peek, latest := c.read()
 	return min(latest.Sub(peek), MaxWidth)
+}
+
+// UncertainFor returns how long it takes until all earlier results of Latest are in the past. A snapshot that this node has taken so far
+// cannot see a commit that begins after this time. The result exceeds Width if the uncertainty has just become smaller.
+func (c *Clock) UncertainFor() time.Duration {
+	width := c.Width() // first, because Adjust raises earlierLatest before it narrows the interval
+	return max(width, min(c.earlierLatest.Load().Sub(c.Peek()), MaxWidth))
 }
 
 // AgeWithin returns how far in the past a snapshot may be, if it must see all commits that ended more than d ago in real time. The result

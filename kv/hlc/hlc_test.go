@@ -138,3 +138,19 @@ func TestAgeWithinAfterIdleStep(t *testing.T) {
 		require.Equal(t, 5*time.Second, c.AgeWithin(5*time.Second), name)
 	}
 }
+
+// TestUncertainFor narrows the interval after a snapshot has got a wide one. The snapshot can still see commits until its old limit.
+func TestUncertainFor(t *testing.T) {
+	m := &handMachine{wall: 24 * time.Hour, monotonic: time.Second}
+	c := NewNodeClock(m)
+	c.Adjust(func(i *Interval) {
+		i.Earliest, i.Latest, i.Expires = m.wall, m.wall+200*time.Millisecond, i.At+Validity
+	})
+	limit := c.Latest(c.Now())
+	c.Adjust(func(i *Interval) { i.Latest = i.Earliest + time.Millisecond })
+	require.Less(t, c.Width(), 2*time.Millisecond)
+	require.GreaterOrEqual(t, c.UncertainFor(), limit.Sub(c.Now()))
+
+	m.wall, m.monotonic = m.wall+time.Second, m.monotonic+time.Second
+	require.Equal(t, c.Width(), c.UncertainFor())
+}

@@ -119,6 +119,8 @@ const (
 	TrustStores Mutation = "trust-stores"
 	// SkipCatalogLease lets a node without a catalog lease begin statements.
 	SkipCatalogLease Mutation = "skip-catalog-lease"
+	// WholeCatalogLease lets a node use its catalog lease until its own clock has reached the end.
+	WholeCatalogLease Mutation = "whole-catalog-lease"
 	// TrustAdvisoryLocks lets a transaction commit without verifying the advisory locks of its session.
 	TrustAdvisoryLocks Mutation = "trust-advisory-locks"
 	// ReviveLocks lets a new leaseholder restore the locks that an earlier one has lost or taken away.
@@ -148,5 +150,5 @@ var Mutations = []Mutation{
 	NarrowInterval, SkipWait, SkipSnapshotWait, HideSnapshots, SkipCommitWait,
 	SkipRecall, ForgetFollowerReads, IgnoreSilentHolders, EndRecallsEarly, GrantBesideWrites, KeepReadLeases, ForgetReadLeases,
 	PassUnpushed, UseProvisionalTime, MissSpilledChanges, IgnoreSpilledLocks, KeepRolledBackSpills, DropEarlierLocks, SplitWithoutSpills,
-	TidyVoidVersions, SkipCatalogLease, TrustAdvisoryLocks,
+	TidyVoidVersions, SkipCatalogLease, WholeCatalogLease, TrustAdvisoryLocks,
 }

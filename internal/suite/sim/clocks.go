@@ -21,6 +21,8 @@ const (
 	Pause Fault = "pause"
 	// Migrate is like Pause, but the monotonic clock loses the time. The node continues at another distance from the others.
 	Migrate Fault = "migrate"
+	// Strand makes the clock of a node lag far behind, and then isolates the node. Its leases end earlier for the others than by its own clock.
+	Strand Fault = "strand"
 )
 
 // distance has the lasting delays of the messages that a node exchanges with other nodes. Its clock is behind the timekeeper's by in,
@@ -32,6 +34,8 @@ const (
 	distanceMax = 60 * time.Millisecond
 	// firstMigration is long enough to make a node measure its interval anew. Otherwise, it would widen by only 1.4 ms a second.
 	firstMigration = 300 * time.Millisecond
+	// strandedLag is the lag of Strand. strandedAfter is long enough for a node to renew its leases at the new distance.
+	strandedLag, strandedAfter = 400 * time.Millisecond, 1500 * time.Millisecond
 )
 
 // prepareClocks causes the faults with which a run begins.
@@ -64,6 +68,8 @@ func (n *nemesis) disturbClock(ctx context.Context, f Fault, node int, hold time
 	case Migrate:
 		delay := func() time.Duration { return oneOf(n.rng, 0, upTo(n.rng, distanceMax)) }
 		n.migrate(ctx, node, hold, distance{delay(), delay()})
+	case Strand:
+		n.strand(ctx, node, hold)
 	}
 }
 
@@ -81,6 +87,22 @@ func (n *nemesis) migrate(ctx context.Context, node int, hold time.Duration, to 
 	n.log("migrate %s in %s, to delays of %s in and %s out", cluster.HostName(node), hold, to.in, to.out)
 	n.distances[node] = to
 	n.freeze(context.WithoutCancel(ctx), node, hold, true) // a node cannot notice a very short suspension
+}
+
+func (n *nemesis) strand(ctx context.Context, node int, hold time.Duration) {
+	before := n.distances[node]
+	n.migrate(ctx, node, firstMigration, distance{in: strandedLag})
+	pause(ctx, strandedAfter)
+	n.distances[node] = before
+	name, others := cluster.HostName(node), n.others(node)
+	for _, other := range others {
+		n.r.c.Net.Cut(name, other)
+	}
+	pause(ctx, strandedLag) // the node still gets the answers to its last heartbeats, and so uses its leases to their end
+	for _, other := range others {
+		n.r.c.Net.Reset(name, other) // the others would wait longer for a connected node whose heartbeats have been late
+	}
+	n.isolate(ctx, node, hold)
 }
 
 // freeze imitates a machine that stands still. The node's goroutines continue, but nobody can observe this.

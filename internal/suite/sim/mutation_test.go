@@ -40,7 +40,7 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.IgnoreUndecided:    {Level: history.ReadCommitted, Faults: []Fault{SlowLink}},
 	invariant.ForgetReplicas:     {Level: history.Serializable, Faults: []Fault{Decommission}},
 	invariant.TrustStores:        {Level: history.Serializable, Faults: []Fault{RollBack}},
-	invariant.WholeLease:         prolonged(distant(history.ReadCommitted, Migrate)),
+	invariant.WholeLease:         distant(history.ReadCommitted, Migrate),
 	invariant.IgnoreUncertainty:  distant(history.ReadCommitted, Drift),
 	invariant.NarrowInterval:     distant(history.Serializable, Drift),
 	invariant.SkipWait:           distant(history.Serializable, Drift),
@@ -50,6 +50,7 @@ var mutants = map[invariant.Mutation]Config{
 	invariant.SkipCommitWait: {Level: history.RepeatableRead, Faults: []Fault{Split}, Relay: true},
 
 	invariant.SkipCatalogLease:   {Level: history.ReadCommitted, Faults: []Fault{Isolate}, Privileges: true},
+	invariant.WholeCatalogLease:  {Level: history.ReadCommitted, Faults: []Fault{Strand}, Privileges: true, Bursts: 3},
 	invariant.TrustAdvisoryLocks: {Level: history.ReadCommitted, Faults: []Fault{Isolate, Pause}, Turns: true},
 
 	invariant.SkipRecall:          leasing(history.Serializable, Split),
@@ -81,12 +82,6 @@ func spilling(level history.Level, faults ...Fault) Config {
 // distant returns a run in which the clock of one region lags by much more than a commit takes in the others.
 func distant(level history.Level, faults ...Fault) Config {
 	return Config{Level: level, Faults: faults, Relay: true, Regions: 3, Distance: distanceMax}
-}
-
-// prolonged gives a run four times as many faults, for a mutation that few of them expose.
-func prolonged(cfg Config) Config {
-	cfg.Bursts = 4
-	return cfg
 }
 
 // mutate disables a protection until the test ends, and returns the run with a seed.

@@ -69,7 +69,7 @@ const (
 
 // AllFaults has the faults for a burst, except Upgrade. Frequent ones appear several times.
 var AllFaults = []Fault{
-	Isolate, OneWay, Bridge, Crash, Crash, CrashAll, StopNode, JumpClock, JumpClock, WrongClock, Drift, Pause, Migrate, StallDisk, SlowLink, ResetConns,
+	Isolate, OneWay, Bridge, Crash, Crash, CrashAll, StopNode, JumpClock, JumpClock, WrongClock, Drift, Pause, Migrate, Strand, StallDisk, SlowLink, ResetConns,
 	MoveLease, MoveLease, MoveLease, Split, Split, Merge, MoveReplica, Decommission, Decommission, Drain, Placement, Placement, Hotspot, Sicken, Sicken,
 }
 
@@ -193,7 +193,7 @@ func (n *nemesis) act(ctx context.Context, f Fault) {
 		}
 	case StopNode:
 		n.stop(node, upTo(n.rng, 2*time.Second))
-	case JumpClock, WrongClock, Drift, Pause, Migrate:
+	case JumpClock, WrongClock, Drift, Pause, Migrate, Strand:
 		n.disturbClock(ctx, f, node, hold)
 	case StallDisk:
 		n.log("stall the disk of %s for %s", name, hold)

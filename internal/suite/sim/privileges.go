@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,8 @@ const (
 	privilegedRoles = 40
 	// revokePause is the longest pause between two revocations.
 	revokePause = time.Second
+	// probeTimeout limits the log-ins with which the revoking client checks each node.
+	probeTimeout = 100 * time.Millisecond
 )
 
 // revocations are the ways in which the role $r loses everything that readers has, and then the row of secrets gets the number $n of the role.
@@ -69,7 +72,7 @@ func (w *privileges) step(cl *client) {
 	}
 	n := min(max(w.revoked.Load()+cl.rng.Int64N(3), 1), privilegedRoles) // the last revoked role, or one of the next two
 	if cl.rng.IntN(10) == 0 {
-		w.logIn(cl, n)
+		w.logIn(cl.ctx, cl.r, cl.s.node, n)
 	} else {
 		w.use(cl, n)
 	}
@@ -90,6 +93,14 @@ func (w *privileges) revoke(cl *client) {
 		}
 		w.revoked.Store(n)
 	}
+	// A node that has missed the revocation may notice this within milliseconds, so the other clients would rarely be in time.
+	ctx, cancel := context.WithTimeout(cl.ctx, probeTimeout)
+	defer cancel()
+	var probes sync.WaitGroup
+	for _, node := range cl.r.c.Running() {
+		probes.Go(func() { w.logIn(ctx, cl.r, node, n) })
+	}
+	probes.Wait()
 }
 
 // use runs a few statements as the role with the number n.
@@ -118,12 +129,12 @@ func (w *privileges) use(cl *client, n int64) {
 	}
 }
 
-func (w *privileges) logIn(cl *client, n int64) {
-	config, late := testcluster.ConnConfig(cl.r.c, cl.s.node, "defaultdb"), n <= w.revoked.Load()
+func (w *privileges) logIn(ctx context.Context, r *run, node int, n int64) {
+	config, late := testcluster.ConnConfig(r.c, node, "defaultdb"), n <= w.revoked.Load()
 	config.User = fmt.Sprint("r", n)
-	if conn, err := pgconn.ConnectConfig(cl.ctx, config); err == nil {
-		if _ = conn.Close(cl.ctx); late {
-			cl.r.anomaly("revoked privilege", "at %s, r%d has logged in on node %d", time.Since(cl.r.began), n, cl.s.node)
+	if conn, err := pgconn.ConnectConfig(ctx, config); err == nil {
+		if _ = conn.Close(ctx); late {
+			r.anomaly("revoked privilege", "at %s, r%d has logged in on node %d", time.Since(r.began), n, node)
 		}
 	}
 }

@@ -183,7 +183,7 @@ func TestPrivileges(t *testing.T) {
 	soak.Rounds(t, 3, func(t *testing.T, seed uint64) {
 		cfg := randomConfig(seed)
 		cfg.Privileges, cfg.Clients, cfg.Previous = true, 16, false
-		cfg.Faults = []Fault{Isolate, Isolate, Pause, Pause, Migrate, OneWay, Bridge, SlowLink, StallDisk, Crash, StopNode, MoveLease}
+		cfg.Faults = []Fault{Isolate, Isolate, Pause, Pause, Migrate, Strand, OneWay, Bridge, SlowLink, StallDisk, Crash, StopNode, MoveLease}
 		check(t, cfg)
 	})
 }

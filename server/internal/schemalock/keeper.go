@@ -158,8 +158,11 @@ func (m *Manager) handleExpect(ctx context.Context, req lease.Expectation) (lock
 		return lockReply{Starting: true}, nil
 	}
 	m.catalog.Expect(req.Txn, req.Deadline)
-	return lockReply{Drained: true}, kv.Sleep(ctx, m.cfg.Clock.Width())
+	return lockReply{Drained: true}, m.settle(ctx)
 }
+
+// settle waits until the running statements of this node cannot see a commit that begins afterwards.
+func (m *Manager) settle(ctx context.Context) error { return kv.Sleep(ctx, m.cfg.Clock.UncertainFor()) }
 
 // handleTakeUp handles the message that a schema change on another node has committed. It refreshes this node's catalog, and then releases
 // all schema locks of this transaction. With req.Settle, it answers after the clock uncertainty has passed (Manager.TakeUp).
@@ -167,7 +170,6 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	if !m.serving.Load() {
 		return lockReply{Starting: true}, nil
 	}
-	width := m.cfg.Clock.Width() // it may shrink during the refresh, but the running statements keep theirs
 	if err := m.catalog.RefreshWith(ctx, req.Rows); err != nil {
 		return lockReply{}, err
 	}
@@ -178,7 +180,7 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	if !req.Settle {
 		return lockReply{Drained: true}, nil
 	}
-	return lockReply{Drained: true}, kv.Sleep(ctx, max(width, m.cfg.Clock.Width()))
+	return lockReply{Drained: true}, m.settle(ctx)
 }
 
 func (m *Manager) handleUnlock(ctx context.Context, req unlockRequest) (peer.None, error) {

@@ -170,7 +170,7 @@ type takeUpRequest struct {
 // A statement that has begun just before its node got a REVOKE can still see commits until the end of its uncertainty interval. If the client
 // wrote a secret at once after the REVOKE, that statement could read it. So with settle, each node first lets its clock uncertainty pass.
 func (m *Manager) TakeUp(ctx context.Context, committed kv.TxnID, rows map[catalog.ID]catalog.Row, settle bool) error {
-	certain := time.Now().Add(m.cfg.Clock.Width())
+	certain := time.Now().Add(m.cfg.Clock.UncertainFor())
 	_, err := m.atAllUsers(ctx, change.SchemaLockRequest{}, func(ctx context.Context, to keys.NodeID) error {
 		return m.drainedAt(ctx, to, 0, callTakeUp, takeUpRequest{committed, rows, settle}, func() bool { return false })
 	})

@@ -55,7 +55,7 @@ func (w *network) start(t *testing.T, id keys.NodeID) *Manager {
 		Silent:  func(keys.NodeID) bool { return false },
 	})
 	w.nodes.Store(id, m)
-	src, err := lease.Open(t.Context(), lease.Config{DB: w.db, Node: id, Virtual: system.NewSchemas(), Alone: func() bool { return false }, ClockMayLag: func() bool { return false }, Acquired: m.Acquired})
+	src, err := lease.Open(t.Context(), lease.Config{DB: w.db, Node: id, Virtual: system.NewSchemas(), Alone: func() bool { return false }, Latest: func(now hlc.Timestamp) hlc.Timestamp { return now }, Acquired: m.Acquired})
 	require.NoError(t, err)
 	t.Cleanup(func() { wg.Wait(); src.Close() })
 	m.SetCatalog(src)

@@ -73,6 +73,9 @@
 // witnesses, their epochs, and the required number of them (Witnesses). U is never later than the time until which this number of
 // witnesses has promised support at these epochs.
 //
+// A statement that only reads has no commit, so the holder must notice the end itself. Its clock may be behind that of the node which
+// ends the lease and then acknowledges a REVOKE. So the holder stops as soon as any node's clock may have reached U (Config.Latest).
+//
 // If too many witnesses have withdrawn their support, the required number can never be reached again, because epochs are never
 // reused. A node that detects this, and whose clock is past U, replaces the row by an expired one, provided that the row has not
 // changed since it was read. The holder, too, changes the row only if it still has the value that the holder wrote last. If
@@ -113,9 +116,9 @@ type Config struct {
 	Node keys.NodeID
 	// Alone reports whether this node is the only one of the cluster.
 	Alone func() bool
-	// ClockMayLag is hlc.Clock.MayLag for the clock of DB. It is not called while the node is alone.
-	ClockMayLag func() bool
-	Virtual     catalog.VirtualSchemas
+	// Latest is hlc.Clock.Latest for the clock of DB. It is not called while the node is alone.
+	Latest  func(now hlc.Timestamp) hlc.Timestamp
+	Virtual catalog.VirtualSchemas
 	// PollInterval is the interval at which the node checks for changes by other nodes. The default is 1 s.
 	PollInterval time.Duration
 	// Duration is the duration of a lease. Nodes can work without the system range for this time. A schema change may have to
@@ -433,7 +436,7 @@ const margin = time.Second
 func (s *Source) Check() error { return s.check(s.term.Load().until()) }
 
 func (s *Source) check(until hlc.Timestamp) error {
-	if until == hlc.Max || !s.cfg.ClockMayLag() && s.cfg.DB.Now() < until { // in this order, because the clock may catch up in between
+	if until == hlc.Max || s.cfg.Latest(s.cfg.DB.Now()) < until {
 		return nil
 	}
 	return sqlstate.New(sqlstate.CannotConnectNow, "the catalog lease of the node has expired").
@@ -460,7 +463,7 @@ func (s *Source) Await(ctx context.Context) (deadline hlc.Timestamp, err error) 
 			timeout = timer.C
 		}
 		var recheck <-chan time.Time
-		if s.cfg.DB.Now() < until { // the lease may have outlasted the doubt about the clock, and nothing signals the end of that doubt
+		if s.cfg.DB.Now() < until { // nothing signals that the clock has become more certain, or that the support was extended
 			recheck = time.After(clockPoll)
 		} else {
 			s.renewSoon()
@@ -479,7 +482,7 @@ func (s *Source) Await(ctx context.Context) (deadline hlc.Timestamp, err error) 
 // awaitMax is the maximum time that Await waits. Requests wait equally long for an unavailable range.
 const awaitMax = 10 * time.Second
 
-// clockPoll is how often Await checks a clock that may lag.
+// clockPoll is how often Await checks a lease whose end is within the clock uncertainty.
 const clockPoll = 5 * time.Millisecond
 
 // Epoch returns the number of leases that the node has acquired. If it changes during a transaction, the transaction's tables may
@@ -700,16 +703,16 @@ func (s *Source) renew(ctx context.Context) error {
 		}
 	}
 	ended, err := s.write(writing, &r)
+	interrupted := old.expires != hlc.Max && (ended || s.cfg.DB.Now() >= old.expires)
+	if interrupted { // even after an error, because the next renewal will find the row as this node expects it
+		s.term.Store(&term{})
+	}
 	if err != nil {
-		if ended { // the next renewal will find the row as this node expects it, and must not take that for an unbroken lease
-			s.term.Store(&term{})
-		}
 		return fmt.Errorf("renew the catalog lease: %w", err)
 	}
-	if old.expires != hlc.Max && (ended || s.cfg.DB.Now() >= old.expires) {
+	if interrupted {
 		// While this node had no lease, schema changes of other nodes may not have waited for it. From now on they wait, so read
 		// all changes up to now.
-		s.term.Store(&term{})
 		if err := s.Refresh(ctx); err != nil {
 			return err
 		}

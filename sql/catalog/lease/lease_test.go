@@ -24,6 +24,9 @@ import (
 // newStore returns the key space of all nodes.
 func newStore() *catalogtest.Store { return catalogtest.New(hlc.FromMicros(1e12)) }
 
+// exactClock is Config.Latest for a clock without uncertainty.
+func exactClock(now hlc.Timestamp) hlc.Timestamp { return now }
+
 // promises is the support of one other store for a node's store. The test starts and ends it.
 type promises struct {
 	mu    sync.Mutex
@@ -82,7 +85,7 @@ func openSupported(t *testing.T, s *catalogtest.Store, id keys.NodeID, alone boo
 	n := &node{alone: alone}
 	var err error
 	n.Source, err = Open(t.Context(), Config{
-		DB: s, Node: id, Alone: func() bool { return n.alone }, ClockMayLag: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour,
+		DB: s, Node: id, Alone: func() bool { return n.alone }, Latest: exactClock, Virtual: noVirtual{}, PollInterval: time.Hour,
 		Acquired: func(context.Context, *Source) error { n.acquired++; return nil }, Witnesses: w,
 	})
 	require.NoError(t, err)
@@ -263,6 +266,23 @@ func TestWithdrawal(t *testing.T) {
 	require.False(t, ended(t, a, 2))
 }
 
+// TestLaggingHolder checks that a node stops using its lease when another clock may have passed the end, although its own has not.
+func TestLaggingHolder(t *testing.T) {
+	s, p := newStore(), &promises{}
+	p.promise(1, s.Now().Add(time.Second))
+	b := openSupported(t, s, 2, false, p)
+	b.cfg.Latest = func(now hlc.Timestamp) hlc.Timestamp { return now.Add(75 * time.Millisecond) }
+	s.Advance(900 * time.Millisecond)
+	require.NoError(t, b.Check())
+	s.Advance(50 * time.Millisecond)
+	require.Error(t, b.Check())
+
+	p.promise(1, s.Now().Add(time.Second))
+	require.NoError(t, b.Check())
+	b.cfg.Latest = func(hlc.Timestamp) hlc.Timestamp { return hlc.Max }
+	require.Error(t, b.Check(), "the node does not know the time")
+}
+
 // TestRow checks that the row of a lease is decoded as it was encoded.
 func TestRow(t *testing.T) {
 	for _, r := range []row{{}, {asOf: 1, expires: 2}, {asOf: 3, expires: 4, quorum: 1, witnesses: []Witness{{5, 6}, {7, 1 << 40}}}} {
@@ -337,7 +357,7 @@ func TestDeafNode(t *testing.T) {
 	db := &deafDB{DB: s}
 	a := openSupported(t, s, 1, false, p)
 	b, err := Open(t.Context(), Config{
-		DB: db, Node: 2, Alone: func() bool { return false }, ClockMayLag: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour, Witnesses: p,
+		DB: db, Node: 2, Alone: func() bool { return false }, Latest: exactClock, Virtual: noVirtual{}, PollInterval: time.Hour, Witnesses: p,
 	})
 	require.NoError(t, err)
 	defer b.Close()
@@ -366,7 +386,7 @@ func (d *lateDB) Send(ctx context.Context, b *kv.Batch) error {
 }
 
 func TestOpenAfterTimeout(t *testing.T) {
-	s, err := Open(t.Context(), Config{DB: &lateDB{DB: newStore()}, Node: 1, Alone: func() bool { return false }, ClockMayLag: func() bool { return false }, Virtual: noVirtual{}, PollInterval: time.Hour})
+	s, err := Open(t.Context(), Config{DB: &lateDB{DB: newStore()}, Node: 1, Alone: func() bool { return false }, Latest: exactClock, Virtual: noVirtual{}, PollInterval: time.Hour})
 	require.NoError(t, err)
 	defer s.Close()
 	require.NoError(t, s.Check())

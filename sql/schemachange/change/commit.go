@@ -80,14 +80,12 @@ func mustBeExpected(coll *catalog.Collection) bool {
 	if !coll.HasChanges() || coll.Temps().OnlyPrivate() {
 		return false
 	}
-	writes := coll.Locks.MayHaveWrittenAny()
 	for was := range coll.EachChange {
-		t, isType := was.(*catalog.Type)
-		if isType && t.SQLType().IsEnum() || writes && was != nil && !coll.Locks.Excludes(was.Head().ID, catalog.UseRead) {
+		if t, ok := was.(*catalog.Type); ok && t.SQLType().IsEnum() {
 			return true
 		}
 	}
-	return false
+	return coll.Locks.MayHaveWrittenAny() && changesUnlocked(coll)
 }
 
 // changesUnlocked reports whether statements may still run with the earlier version of an object that the transaction has changed, as after REVOKE.
@@ -168,7 +166,9 @@ func (e *Node) awaitOthers(ctx context.Context, c commit) (warning *sqlstate.Err
 	runLifts(calling, c.lifts)
 	if err != nil {
 		// A node can keep its lease although it does not answer this one. Its lease says how recent its catalog is.
-		err = e.Config.Source.AwaitAdopted(ctx, c.before)
+		if err = e.Config.Source.AwaitAdopted(ctx, c.before); err == nil && c.settle {
+			err = kv.Sleep(ctx, hlc.MaxWidth) // the clock uncertainty of that node is unknown
+		}
 	}
 	if err == nil {
 		return nil
