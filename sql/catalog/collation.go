@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/sql/types/collate"
+	"github.com/spanlite/spanlite/sql/types/regex"
 )
 
 // Collation determines the order of texts, and how they are converted to upper and lower case.
@@ -75,6 +76,23 @@ func (c *Collation) OnlyASCII() bool {
 	return c != nil && (c.Provider == CollationLibc && (c.Ctype == "C" || c.Ctype == "POSIX") || c.Provider == CollationBuiltin && c.Locale == "C")
 }
 
+// Alphabet returns the character classes of the collation. c may be nil.
+func (c *Collation) Alphabet() regex.Alphabet {
+	switch {
+	case c.OnlyASCII():
+		return regex.ASCII
+	case c == nil:
+		return regex.Libc
+	case c.Provider == CollationICU:
+		return regex.ICU
+	case c.Locale == UnicodeFast:
+		return regex.UnicodeFast
+	case c.Provider == CollationBuiltin:
+		return regex.POSIX
+	}
+	return regex.Libc
+}
+
 // HasOwnCases reports whether the collation pairs upper-case and lower-case letters in its own way, as Turkish does.
 func (c *Collation) HasOwnCases() bool {
 	return c.Provider == CollationICU && collate.HasOwnCases(c.Locale)
@@ -101,14 +119,12 @@ func (l DatabaseLocale) Collation() *Collation {
 	return &Collation{Header: c.Header, Provider: l.Provider, Collate: l.Collate, Ctype: l.Ctype, Locale: l.Locale}
 }
 
-// SameRules reports whether two locales have the same order and the same conversions of case. It also tells PG_UNICODE_FAST from all other locales,
-// because its cases and character classes differ from those of C.UTF-8.
+// SameRules reports whether two locales have the same order, the same conversions of case, and the same character classes.
 func (l DatabaseLocale) SameRules(other DatabaseLocale) bool {
 	a, b := l.Collation(), other.Collation()
 	_, fullA := a.Casing()
 	_, fullB := b.Casing()
-	fastA, fastB := a.Locale == UnicodeFast, b.Locale == UnicodeFast
-	return a.Order() == b.Order() && fullA == fullB && fastA == fastB && a.OnlyASCII() == b.OnlyASCII()
+	return a.Order() == b.Order() && fullA == fullB && a.Alphabet() == b.Alphabet()
 }
 
 // TextOrder is a copy of the rules of a collation, for keys that are compared without access to the catalog. The zero value

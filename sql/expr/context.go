@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/search/textsearch/language"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/regex"
 )
 
 // EvalContext holds everything on which an expression may depend, except for the row. It belongs to one goroutine. Ctx is the
@@ -31,6 +32,8 @@ type EvalContext struct {
 
 	User, SessionUser, Database string
 	BackendPID                  int32
+	// Alphabet has the character classes of the database's default collation, for patterns without a collation of their own, as in like_regex.
+	Alphabet regex.Alphabet
 
 	// The callbacks below may be nil. Functions that need a missing one return the error 0A000.
 	Session   Session

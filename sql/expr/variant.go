@@ -1,5 +1,7 @@
 package expr
 
+import "github.com/spanlite/spanlite/sql/types/regex"
+
 // Variant names another implementation of a function. The binder chooses it by the collation or the session. It cannot be called by name.
 type Variant uint8
 
@@ -16,6 +18,11 @@ const (
 	ICUClasses
 	variantCount
 )
+
+// AlphabetVariants has the variant of functions for each alphabet. The functions themselves use regex.Libc.
+var AlphabetVariants = map[regex.Alphabet]Variant{
+	regex.ASCII: ASCIILetters, regex.POSIX: POSIXClasses, regex.UnicodeFast: UnicodeClasses, regex.ICU: ICUClasses,
+}
 
 // With gives f a variant, and returns f.
 func (f *Function) With(v Variant, variant *Function) *Function {

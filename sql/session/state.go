@@ -140,7 +140,7 @@ type State struct {
 // Effects counts the calls whose effects a rollback does not undo. They limit what the server may repeat after a conflict.
 type Effects struct {
 	// Lasting counts the calls that have acquired or released session-level advisory locks, or have used replication slots or the cursors
-	// of earlier transactions.
+	// of earlier transactions, or have changed prepared statements.
 	Lasting int
 	// Irrevocable counts those of them that nothing can undo. These are all except the acquisitions.
 	Irrevocable int
@@ -154,7 +154,8 @@ func (e *Effects) Irrevocably() { e.Lasting, e.Irrevocable = e.Lasting+1, e.Irre
 // New logs in a user. The session ends when ctx is cancelled. The caller must call Close.
 func New(ctx context.Context, node *Node, args Args, client Client) (*State, error) {
 	s := &State{Node: node, Args: args, Client: client, Ctx: &Context{parent: ctx, clock: node.Clock.Time()}}
-	if err := s.login(ctx); err != nil {
+	db, err := s.login(ctx)
+	if err != nil {
 		return nil, err
 	}
 	s.Memory.open(node.Memory, s.LoginUserID)
@@ -164,6 +165,7 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 		Seed: new(expr.Seed),
 		Ctx:  s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Clock,
 		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
+		Alphabet: db.Locale.Collation().Alphabet(),
 	}
 	s.SetTurnOwner(func() (uint32, bool) { return args.PID, s.Txn.HasLocks() })
 	s.Temp.open(node, s.LoginUserID, s.admitTemporary, s.LoseTemporary)
@@ -287,45 +289,45 @@ func (s *State) CheckDatabase() error {
 var errDatabaseDropped = &sqlstate.Error{Code: sqlstate.DatabaseDropped, Severity: "FATAL", Message: "terminating connection because its database was dropped"}
 
 // login determines the user and the database of a session.
-func (s *State) login(ctx context.Context) error {
+func (s *State) login(ctx context.Context) (*catalog.Database, error) {
 	if s.Args.User != catalog.RootUser { // see lease.go; root cannot lose LOGIN
 		if _, err := s.Node.Catalog.Await(ctx); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	coll := catalog.NewCollection(s.Node.Catalog, s.Node.CatalogDB(), nil)
 	role, err := coll.Role(ctx, s.Args.User)
 	if err != nil {
 		if err := s.Node.Catalog.Refresh(ctx); err != nil {
-			return err
+			return nil, err
 		}
 		if role, err = coll.Role(ctx, s.Args.User); err != nil {
-			return sqlstate.New(sqlstate.InvalidAuthorizationSpec, "role \"%s\" does not exist", s.Args.User)
+			return nil, sqlstate.New(sqlstate.InvalidAuthorizationSpec, "role \"%s\" does not exist", s.Args.User)
 		}
 	}
 	if !role.Login {
-		return sqlstate.New(sqlstate.InvalidAuthorizationSpec, "role \"%s\" is not permitted to log in", s.Args.User)
+		return nil, sqlstate.New(sqlstate.InvalidAuthorizationSpec, "role \"%s\" is not permitted to log in", s.Args.User)
 	}
 	db, err := coll.Database(ctx, s.Args.Database)
 	if err != nil {
 		if err := s.Node.Catalog.Refresh(ctx); err != nil {
-			return err
+			return nil, err
 		}
 		if db, err = coll.Database(ctx, s.Args.Database); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	if db.NoConnections && !s.Args.Maintenance {
-		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "database \"%s\" is not currently accepting connections", db.Name)
+		return nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "database \"%s\" is not currently accepting connections", db.Name)
 	}
 	if have, _ := coll.Rights().Privileges(role.ID, db); have&catalog.PrivConnect == 0 {
-		return sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for database \"%s\"", db.Name).
+		return nil, sqlstate.New(sqlstate.InsufficientPrivilege, "permission denied for database \"%s\"", db.Name).
 			WithDetail("User does not have CONNECT privilege.")
 	}
 	s.Database, s.User = db.ID, s.Args.User
 	s.LoginUserID = role.ID
 	s.SessionUserID, s.UserID = role.ID, role.ID
-	return nil
+	return db, nil
 }
 
 // startTransactionClock sets the result of now(). This time is not later than the start of the transaction's first statement. inside

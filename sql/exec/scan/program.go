@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
+	"github.com/spanlite/spanlite/sql/types/regex"
 )
 
 // pushdown is the filter that a gateway sends with the requests of a scan. It contains the conditions, the list of required
@@ -224,7 +225,7 @@ func appendSettings(w *expr.Encoder, ec *expr.EvalContext) bool {
 		return false
 	}
 	w.Bytes([]byte(name))
-	for _, n := range []int{int(s.DateStyle), int(s.DateOrder), int(s.IntervalStyle), s.ExtraFloatDigits, int(s.Now), int(ec.TxnTime), int(ec.StmtTime)} {
+	for _, n := range []int{int(s.DateStyle), int(s.DateOrder), int(s.IntervalStyle), s.ExtraFloatDigits, int(s.Now), int(ec.TxnTime), int(ec.StmtTime), int(ec.Alphabet)} {
 		w.Int(n)
 	}
 	w.Bool(s.ByteaEscape)
@@ -241,7 +242,7 @@ func readSettings(d *expr.Decoder) (*expr.EvalContext, error) {
 	s.DateStyle, s.DateOrder, s.IntervalStyle = types.DateStyle(d.Int()), types.DateOrder(d.Int()), types.IntervalStyle(d.Int())
 	s.ExtraFloatDigits, s.Now = d.Int(), int64(d.Int())
 	ec := expr.NewEvalContext(context.Background(), s)
-	ec.TxnTime, ec.StmtTime = int64(d.Int()), int64(d.Int())
+	ec.TxnTime, ec.StmtTime, ec.Alphabet = int64(d.Int()), int64(d.Int()), regex.Alphabet(d.Int())
 	s.ByteaEscape = d.Bool()
 	return ec, nil
 }

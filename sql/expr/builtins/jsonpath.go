@@ -468,7 +468,9 @@ func (r *pathRun) holds(n *jsonpath.Node, a, b pathItem) (truth, error) {
 		if !isString(a) {
 			return isUnknown, nil
 		}
-		re, err := compile(r.ec, n.Text, jsonpath.LikeFlags(n.Flags))
+		flags := jsonpath.LikeFlags(n.Flags)
+		flags.Alphabet = r.ec.Alphabet
+		re, err := compile(r.ec, n.Text, flags)
 		if err != nil {
 			return isUnknown, err
 		}

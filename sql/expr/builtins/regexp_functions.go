@@ -55,11 +55,6 @@ func matchKernel(flags regex.Flags, not bool) expr.BatchFn {
 	}
 }
 
-// alphabets maps each variant of a function with regular expressions to its alphabet. The function without a variant uses regex.Libc.
-var alphabets = map[expr.Variant]regex.Alphabet{
-	expr.ASCIILetters: regex.ASCII, expr.POSIXClasses: regex.POSIX, expr.UnicodeClasses: regex.UnicodeFast, expr.ICUClasses: regex.ICU,
-}
-
 func regexpOperators() []*expr.Operator {
 	var ops []*expr.Operator
 	negator := map[string]string{"~": "!~", "!~": "~", "~*": "!~*", "!~*": "~*"}
@@ -71,7 +66,7 @@ func regexpOperators() []*expr.Operator {
 				return o
 			}
 			o := define(regex.Flags{Fold: m.fold})
-			for v, alphabet := range alphabets {
+			for alphabet, v := range expr.AlphabetVariants {
 				o.Fn.With(v, define(regex.Flags{Fold: m.fold, Alphabet: alphabet}).Fn)
 			}
 			o.Negator, o.Fn.UsesCollation = negator[opName], expr.MatchesRegexp
@@ -227,7 +222,7 @@ func errParameter(name string, d datum) error {
 
 func regexpFunctions() []*expr.Function {
 	f := regexps{}.functions()
-	for v, alphabet := range alphabets {
+	for alphabet, v := range expr.AlphabetVariants {
 		for i, variant := range (regexps{alphabet}).functions() {
 			f[i].With(v, variant)
 		}

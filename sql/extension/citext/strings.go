@@ -21,6 +21,15 @@ func textFunction(name string, n int) *expr.Function {
 	})]
 }
 
+// inDatabase returns the variant of a function that has the character classes of the database. As in PostgreSQL, the collation of the
+// arguments has no effect.
+func inDatabase(ec *expr.EvalContext, f *expr.Function) *expr.Function {
+	if v, ok := expr.AlphabetVariants[ec.Alphabet]; ok {
+		return f.In(v)
+	}
+	return f
+}
+
 func asText(d types.Datum) types.Datum { return types.NewBytes(d.Bytes()) }
 
 func regexpFunctions() []*expr.Function {
@@ -36,10 +45,10 @@ func regexpOverloads(name string, required ...*types.T) (fs []*expr.Function) {
 	flagsAt := len(required)
 	base := textFunction(name, flagsAt+1)
 	set := func(ec *expr.EvalContext, c *expr.Call, a []types.Datum) (expr.SetIter, error) {
-		return base.Set(ec, c, ignoreCase(a, flagsAt))
+		return inDatabase(ec, base).Set(ec, c, ignoreCase(a, flagsAt))
 	}
 	scalar := func(ec *expr.EvalContext, c *expr.Call, a []types.Datum) (types.Datum, error) {
-		return base.FnN(ec, c, ignoreCase(a, flagsAt))
+		return inDatabase(ec, base).FnN(ec, c, ignoreCase(a, flagsAt))
 	}
 	for _, args := range [][]*types.T{required, append(slices.Clip(required), types.Text)} {
 		if base.Set != nil {
@@ -67,13 +76,13 @@ func ignoreCase(args []types.Datum, flagsAt int) []types.Datum {
 }
 
 func stringFunctions() []*expr.Function {
-	regexpReplace, regexpSplit := textFunction("regexp_replace", 4).FnN, textFunction("regexp_split_to_array", 3).FnN
+	regexpReplace, regexpSplit := textFunction("regexp_replace", 4), textFunction("regexp_split_to_array", 3)
 	translateText := textFunction("translate", 3).FnN
 	replace := func(ec *expr.EvalContext, c *expr.Call, a []types.Datum) (types.Datum, error) {
-		return regexpReplace(ec, c, []types.Datum{asText(a[0]), literalPattern(a[1].Str()), asText(a[2]), types.NewString("gi")})
+		return inDatabase(ec, regexpReplace).FnN(ec, c, []types.Datum{asText(a[0]), literalPattern(a[1].Str()), asText(a[2]), types.NewString("gi")})
 	}
 	splitPart := func(ec *expr.EvalContext, c *expr.Call, a []types.Datum) (types.Datum, error) {
-		parts, err := regexpSplit(ec, c, []types.Datum{asText(a[0]), literalPattern(a[1].Str()), types.NewString("i")})
+		parts, err := inDatabase(ec, regexpSplit).FnN(ec, c, []types.Datum{asText(a[0]), literalPattern(a[1].Str()), types.NewString("i")})
 		if err != nil || a[2].Int() < 1 || a[2].Int() > int64(len(parts.Array().Elems)) {
 			return types.Null, err
 		}

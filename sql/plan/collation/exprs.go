@@ -116,17 +116,8 @@ func (c *collations) expr(e expr.Expr) expr.Expr {
 // variant returns the variant of functions that has the letters of a collation. ok is false if the functions themselves have them.
 func (c *collations) variant(s collation) (v expr.Variant, ok bool) {
 	l := c.Catalog.CollationByID(catalog.ID(s.id))
-	switch {
-	case l == nil || s.strength == conflictingCollations:
-		return 0, false
-	case l.OnlyASCII():
-		return expr.ASCIILetters, true
-	case l.Provider == catalog.CollationICU:
-		return expr.ICUClasses, true
-	case l.Locale == catalog.UnicodeFast:
-		return expr.UnicodeClasses, true
-	}
-	return expr.POSIXClasses, l.Provider == catalog.CollationBuiltin
+	v, ok = expr.AlphabetVariants[l.Alphabet()]
+	return v, ok && s.strength != conflictingCollations
 }
 
 // ofCall returns expr.Call.Collation for a call of f whose arguments have the collation s.

@@ -36,3 +36,13 @@ select class, regexp_replace(x, p, '', 'g') libc, regexp_replace(x collate pg_c_
 select '൧' collate "und-x-icu" ~ '\d', '൧' collate pg_c_utf8 ~ '\w', 'Ⅷa' collate "und-x-icu" ~ '\ma', u&'\00a0' ~ '\s', '中' ~* '[[:lower:]]';
 create extension citext;
 select x ~ '\d' from (values ('a൧'::citext collate "und-x-icu")) v(x);
+select regexp_replace(x, '\d', '-'), regexp_match(x, '\d'), regexp_split_to_array(x, '\d', ''), (select count(*) from regexp_matches(x, '\d')), replace('É'::citext, 'é', '-')
+  from (values ('a൧b'::citext collate "und-x-icu")) v(x);
+-- like_regex has the classes of the database, also in a scan and in the build of an index.
+create table documents (id int primary key, j jsonb);
+insert into documents select n, to_jsonb(x) from unnest(array['a', 'é', '൧', '1', '€']) with ordinality u(x, n);
+select id, j @? '$ ? (@ like_regex "\\d")', jsonb_path_match(j, '$ like_regex "[[:alpha:]]"'), json_exists(j, '$ ? (@ like_regex "É" flag "i")') from documents order by id;
+select id from documents where j @@ '$ like_regex "\\w"' order by id;
+create index concurrently on documents ((j @@ '$ like_regex "\\w"'));
+set enable_seqscan = off;
+select id from documents where (j @@ '$ like_regex "\\w"') = true order by id;
