@@ -220,8 +220,8 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			db.cfg.Clock.Update(meta.WriteTS)
 			break
 		}
-		// A transaction is decided only once, so it is safe to send the request again. A late request settles a lost answer: the record
-		// is still PREPARED, and the earlier attempt has the same deadline, so it can no longer succeed.
+		// A transaction is decided only once, so it is safe to send the request again. If the repeated request is too late, the outcome
+		// is known: the record is still PREPARED, and the earlier request has the same deadline.
 		switch {
 		case kv.IsAmbiguous(err):
 			lost = err

@@ -61,8 +61,8 @@ func (c *Clock) Adjust(f func(*Interval)) Interval {
 		c.doubt()
 	}
 	valid, steady := i.Valid(), i.steady
-	if valid && i.Width() <= MaxWidth {
-		c.earlierLatest.Raise(c.skipped(i.Latest).Add(slack))
+	if i.Latest != 0 { // even if the interval has just expired, or grown too wide
+		c.earlierLatest.Raise(c.skipped(min(i.Latest, i.Earliest+MaxWidth)).Add(slack))
 	}
 	switch f(&i); {
 	case !valid && i.Valid():
@@ -172,8 +172,8 @@ func (c *Clock) Width() time.Duration {
 	return min(latest.Sub(peek), MaxWidth)
 }
 
-// UncertainFor returns how long it takes until all earlier results of Latest are in the past. A snapshot that this node has taken so far
-// cannot see a commit that begins after this time. The result exceeds Width if the uncertainty has just become smaller.
+// UncertainFor returns how long it takes until all earlier results of Latest, other than Max, are in the past. A snapshot with such a limit
+// cannot see a commit that begins after this time. The result exceeds Width if the uncertainty has just become smaller. It is at most MaxWidth.
 func (c *Clock) UncertainFor() time.Duration {
 	width := c.Width() // first, because Adjust raises earlierLatest before it narrows the interval
 	return max(width, min(c.earlierLatest.Load().Sub(c.Peek()), MaxWidth))

@@ -121,7 +121,7 @@ type Clock struct {
 	// drops if the wall clock is set back. The field holds the highest value of this difference since the time steadySince, as a
 	// time.Duration.
 	wallLead atomic.Int64
-	// earlierLatest is the highest result of Latest under the intervals before the present one.
+	// earlierLatest is at least each result of Latest, other than Max, under the intervals before the present one.
 	earlierLatest Maximum
 	// clients is true if a client's transaction has used the clock since the last call of TakeClients.
 	clients atomic.Bool

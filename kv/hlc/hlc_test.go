@@ -141,16 +141,20 @@ func TestAgeWithinAfterIdleStep(t *testing.T) {
 
 // TestUncertainFor narrows the interval after a snapshot has got a wide one. The snapshot can still see commits until its old limit.
 func TestUncertainFor(t *testing.T) {
-	m := &handMachine{wall: 24 * time.Hour, monotonic: time.Second}
-	c := NewNodeClock(m)
-	c.Adjust(func(i *Interval) {
-		i.Earliest, i.Latest, i.Expires = m.wall, m.wall+200*time.Millisecond, i.At+Validity
-	})
-	limit := c.Latest(c.Now())
-	c.Adjust(func(i *Interval) { i.Latest = i.Earliest + time.Millisecond })
-	require.Less(t, c.Width(), 2*time.Millisecond)
-	require.GreaterOrEqual(t, c.UncertainFor(), limit.Sub(c.Now()))
+	for name, validity := range map[string]time.Duration{"valid": Validity, "just expired": time.Millisecond} {
+		m := &handMachine{wall: 24 * time.Hour, monotonic: time.Second}
+		pass := func(d time.Duration) { m.wall, m.monotonic = m.wall+d, m.monotonic+d }
+		c := NewNodeClock(m)
+		c.Adjust(func(i *Interval) {
+			i.Earliest, i.Latest, i.Expires = m.wall, m.wall+200*time.Millisecond, i.At+validity
+		})
+		limit := c.Latest(c.Now())
+		pass(2 * time.Millisecond)
+		c.Adjust(func(i *Interval) { i.Earliest, i.Latest, i.Expires = m.wall, m.wall+time.Millisecond, i.At+Validity })
+		require.Less(t, c.Width(), 2*time.Millisecond, name)
+		require.GreaterOrEqual(t, c.UncertainFor(), limit.Sub(c.Now()), name)
 
-	m.wall, m.monotonic = m.wall+time.Second, m.monotonic+time.Second
-	require.Equal(t, c.Width(), c.UncertainFor())
+		pass(time.Second)
+		require.Equal(t, c.Width(), c.UncertainFor(), name)
+	}
 }

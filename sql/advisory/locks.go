@@ -261,7 +261,7 @@ func (ls *Locks) free() {
 }
 
 // Mark is a position in the calls that acquire and release session-level locks.
-type Mark struct{ grants, unlocks int }
+type Mark struct{ grants, irrevocable int }
 
 // Mark returns the position for Undo.
 func (ls *Locks) Mark() Mark {
@@ -269,9 +269,9 @@ func (ls *Locks) Mark() Mark {
 }
 
 // Undo releases the session-level locks that a statement has acquired since the mark, so that the statement can run
-// again. It returns false if the statement has also released locks, because other sessions may hold them by now.
+// again. It returns false if the statement has had an effect that nothing can undo, such as the release of a lock.
 func (ls *Locks) Undo(m Mark) bool {
-	if ls.state.Effects.Irrevocable != m.unlocks {
+	if ls.state.Effects.Irrevocable != m.irrevocable {
 		return false
 	}
 	for _, g := range ls.recent[m.grants:] {

@@ -72,13 +72,10 @@ const releaseWait = 500 * time.Millisecond
 // AdoptUses begins the uses that a remote executor has had until the time ended. s is the catalog that the executor has used. AdoptUses returns
 // false if a table has another version now, or if a conflicting lock may have been granted since. The caller must then discard the executor's work.
 //
-// AdoptUses begins all of the uses or none. After a failure, the gateway runs the statement again, and may wait for a table lock. If it kept the
-// uses of tables that the statement needs only later, it could deadlock with the holder of that lock.
+// After a failure, some of the uses may have begun. The caller must end them (RollbackUses).
 func (l *Locks) AdoptUses(ctx context.Context, s *Snapshot, uses []Use, ended hlc.Timestamp) bool {
-	before := l.MarkUses()
 	for _, u := range uses {
 		if !l.adoptUse(ctx, s, u, ended) {
-			l.RollbackUses(before)
 			return false
 		}
 	}

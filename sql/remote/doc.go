@@ -70,7 +70,7 @@
 //
 // The request lists the weak locks that the transaction holds on the gateway. A conflicting table lock cannot be granted before these end, so
 // the remote executor ignores that lock (catalog.Locks.Delegate). A remote executor that may commit gets no such list, because its commit can
-// outlive the gateway. It declines if a table of its plan is locked.
+// outlive the gateway. Nor does one that runs a part of a plan. These decline if a table of their plan is locked.
 //
 // The answer lists the remote executor's weak locks, and the gateway then takes them on its node. A schema change or LOCK TABLE may come in
 // between. The gateway detects this, and discards the answer (catalog.Locks.AdoptUses).

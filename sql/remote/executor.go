@@ -278,7 +278,7 @@ func (a *agent) run() error {
 	}
 	modes, tables := c.Plan.UsesAtStart(true)
 	// The gateway already uses these tables, so a conflicting lock waits for the gateway, and a wait for that lock would be a deadlock.
-	// A remote executor normally passes such a lock. One that may commit does not (request.uses), and declines.
+	// A remote executor passes such a lock if request.uses lists the table. Otherwise it declines.
 	if !s.Txn.Catalog.Locks.AdmitsAll(modes, tables) {
 		return errDeclined
 	}

@@ -468,8 +468,16 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 
 // join merges the writes, reads and locks that another node has made for a statement into the session's transaction. If it returns false,
 // the caller must discard that node's answer.
-func (g *Gateway) join(r *reply, role txn.Role, from keys.NodeID, snapshot *catalog.Snapshot) bool {
+func (g *Gateway) join(r *reply, role txn.Role, from keys.NodeID, snapshot *catalog.Snapshot) (joined bool) {
 	s, writes := g.State, g.Executor.Writes()
+	before := s.Txn.Catalog.Locks.MarkUses()
+	defer func() {
+		// The gateway runs the statement again, and may wait for a table lock. If it kept the uses of tables that the statement needs only
+		// later, it could deadlock with the holder of that lock.
+		if !joined {
+			s.Txn.Catalog.Locks.RollbackUses(before)
+		}
+	}()
 	if !s.Txn.Catalog.Locks.AdoptUses(s.Ctx, snapshot, r.uses, r.usedUntil) {
 		return false
 	}

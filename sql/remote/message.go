@@ -67,8 +67,8 @@ type request struct {
 	deferred write.Loan
 	journal  journal.Loan
 	txn      txn.Delegation
-	// uses lists the tables that the transaction uses on the gateway. It is empty if the remote executor may commit, because that commit
-	// can outlive the gateway and its uses.
+	// uses lists the tables that the transaction uses on the gateway. It is empty for a part of a plan. It is also empty if the remote
+	// executor may commit, because that commit can outlive the gateway and its uses.
 	uses []catalog.Use
 	// permit.At is zero unless the remote executor may commit.
 	permit txn.CommitPermit

@@ -72,11 +72,11 @@ func (s *State) FreshenSnapshot() {
 // unless such a transaction is just committing ("Changes with rows" in package lease), or the node has lost its lease. Afterwards, the caller
 // must check the plan.
 func (s *State) CoverSnapshot(p *plan.Physical) error {
-	await := s.AwaitLease
 	if len(p.Tables) == 0 && !p.MayCallUserCode() && !p.Traits.Any(expr.HasEffects|expr.ReadsLargeObjects) {
-		await = s.AwaitLeaseUnlessRoot
-	}
-	if err := await(); err != nil {
+		if err := s.AwaitLeaseUnlessRoot(); err != nil {
+			return err
+		}
+	} else if err := s.awaitLeaseAndLimit(); err != nil {
 		return err
 	}
 	if !s.Node.Catalog.ExpectsChange() || !p.UsesSnapshot() {
@@ -86,6 +86,17 @@ func (s *State) CoverSnapshot(p *plan.Physical) error {
 		return err
 	}
 	return s.Node.Catalog.RefreshTo(s.Ctx, s.Txn.KV.ReadTimestamp())
+}
+
+// awaitLeaseAndLimit is like AwaitLease. If the node did not know the time when it took the active snapshot, it first gives the snapshot an
+// uncertainty limit. A read could otherwise move the snapshot past any later commit, such as a REVOKE and the rows that follow it.
+func (s *State) awaitLeaseAndLimit() error {
+	if t := s.Txn.KV; t != nil && t.Meta().UncertaintyLimit == hlc.Max {
+		if err := t.Settle(s.Ctx, txn.ForOrder); err != nil {
+			return err
+		}
+	}
+	return s.AwaitLease()
 }
 
 // CatchUpAfterLock moves the snapshot of a repeated SERIALIZABLE statement to the present, if its reads so far are still valid. Call it

@@ -87,6 +87,7 @@ func (e *evaluation) committingKey(id kv.TxnID) keys.Key {
 //   - A commit that lists no unresolved intents (EndTxn.Intents) removes the record if it is already COMMITTED.
 //   - With EndTxn.Prepare, the record becomes PREPARED, and a later commit or abort decides it.
 //   - An abort that lists unresolved intents sets the record to ABORTED. An abort without them removes the record.
+//   - With EndTxn.NeedsRecord, an abort that finds no record has no effect.
 func (e *evaluation) endTxn(o *kv.Op) error {
 	t, end := e.b.Txn, o.End
 	if t == nil || end == nil {

@@ -1,6 +1,7 @@
 package schemalock
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,7 +114,7 @@ func (m *Manager) watch(src *lease.Source, k *keptLock) {
 			stands, err = m.isPrepared(ctx, k.id.Txn)
 		}
 		if err == nil && !stands {
-			err = m.lift(ctx, src, k.id, m.latest())
+			err = m.lift(ctx, src, k.id, 0)
 		}
 		cancel()
 		if err != nil && k.ctx.Err() == nil {
@@ -123,7 +124,7 @@ func (m *Manager) watch(src *lease.Source, k *keptLock) {
 }
 
 // lift unlocks a table that a schema change on another node has locked here. It first refreshes this node's cached catalog, so that the
-// transactions that have waited for the lock see the new schema. heldAt is as in catalog.TableLock.Unlock.
+// transactions that have waited for the lock see the new schema. heldAt is as for release.
 func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID, heldAt hlc.Timestamp) error {
 	if err := src.Refresh(ctx); err != nil {
 		return err
@@ -132,12 +133,11 @@ func (m *Manager) lift(ctx context.Context, src *lease.Source, id lockID, heldAt
 	return nil
 }
 
-// latest returns an upper bound on the clocks of all nodes. If the release of a lock does not carry its owner's clock, this bound
-// replaces it as the argument of catalog.TableLock.Unlock.
-func (m *Manager) latest() hlc.Timestamp { return m.cfg.Clock.Now().Add(m.cfg.Clock.Width()) }
-
 // release releases a schema lock of another node. This node's catalog snapshot must already contain the schema changes of the transaction
 // that held the lock.
+//
+// heldAt is as in catalog.TableLock.Unlock, or 0 if the owner's clock is unknown. An upper bound on all clocks then replaces it. The refresh of
+// the catalog has just advanced this node's clock, so the bound holds even after a suspension.
 func (m *Manager) release(id lockID, heldAt hlc.Timestamp) {
 	k := m.locks.drop(id)
 	if k == nil {
@@ -147,7 +147,7 @@ func (m *Manager) release(id lockID, heldAt hlc.Timestamp) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.lock != nil {
-		k.lock.Unlock(heldAt)
+		k.lock.Unlock(cmp.Or(heldAt, m.cfg.Clock.Now().Add(m.cfg.Clock.Width())))
 	}
 }
 
@@ -175,7 +175,7 @@ func (m *Manager) handleTakeUp(ctx context.Context, req takeUpRequest) (lockRepl
 	}
 	m.catalog.Forget(req.Txn)
 	for _, id := range m.locks.keptFor(req.Txn) {
-		m.release(id, m.latest())
+		m.release(id, 0)
 	}
 	if !req.Settle {
 		return lockReply{Drained: true}, nil
@@ -189,7 +189,7 @@ func (m *Manager) handleUnlock(ctx context.Context, req unlockRequest) (peer.Non
 	}
 	heldAt := hlc.Timestamp(req.HeldAt)
 	if m.cfg.Clock.Receive(req.HeldAt) != nil { // the owner's clock is wrong
-		heldAt = m.latest()
+		heldAt = 0
 	}
 	return peer.None{}, m.lift(ctx, m.catalog, req.lockID, heldAt)
 }

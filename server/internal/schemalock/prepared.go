@@ -104,7 +104,7 @@ func (m *Manager) handleDecided(ctx context.Context, id kv.TxnID) (peer.None, er
 		return peer.None{}, nil
 	}
 	for _, schemaLock := range m.locks.keptFor(id) {
-		if err := m.lift(ctx, m.catalog, schemaLock, m.latest()); err != nil {
+		if err := m.lift(ctx, m.catalog, schemaLock, 0); err != nil {
 			return peer.None{}, err
 		}
 	}

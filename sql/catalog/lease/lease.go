@@ -116,7 +116,7 @@ type Config struct {
 	Node keys.NodeID
 	// Alone reports whether this node is the only one of the cluster.
 	Alone func() bool
-	// Latest is hlc.Clock.Latest for the clock of DB. It is not called while the node is alone.
+	// Latest is hlc.Clock.Latest for the clock of DB.
 	Latest  func(now hlc.Timestamp) hlc.Timestamp
 	Virtual catalog.VirtualSchemas
 	// PollInterval is the interval at which the node checks for changes by other nodes. The default is 1 s.
@@ -439,8 +439,8 @@ func (s *Source) check(until hlc.Timestamp) error {
 	if until == hlc.Max || s.cfg.Latest(s.cfg.DB.Now()) < until {
 		return nil
 	}
-	return sqlstate.New(sqlstate.CannotConnectNow, "the catalog lease of the node has expired").
-		WithHint("The node renews it when it can reach the system range again.")
+	return sqlstate.New(sqlstate.CannotConnectNow, "the catalog lease of the node may have expired").
+		WithHint("The node serves again when it reaches the system range and knows the cluster's time.")
 }
 
 // Await waits until the node has a valid lease. It returns the last timestamp at which a transaction may commit under it, or 0 if
@@ -703,6 +703,7 @@ func (s *Source) renew(ctx context.Context) error {
 		}
 	}
 	ended, err := s.write(writing, &r)
+	// A successful write has just advanced this clock, so it lags by at most hlc.MaxWidth. Other nodes wait for margin, which is longer.
 	interrupted := old.expires != hlc.Max && (ended || s.cfg.DB.Now() >= old.expires)
 	if interrupted { // even after an error, because the next renewal will find the row as this node expects it
 		s.term.Store(&term{})

@@ -106,7 +106,7 @@ func (l *Lease) Check(ctx context.Context) error {
 			return ended
 		case s.Lost:
 			return LostError(s.Name)
-		case s.Active(l.st.DB.Now()):
+		case s.Active(l.st.DB.Now().Add(hlc.MaxWidth)): // a node whose clock is ahead can take the slot earlier
 			return nil
 		}
 		if err := kv.Sleep(ctx, pollInterval); err != nil {

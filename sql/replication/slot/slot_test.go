@@ -71,6 +71,20 @@ func TestOneHolder(t *testing.T) {
 	})
 }
 
+// TestHolderStopsEarly checks that the holder stops before another clock can have reached the end of its lease.
+func TestHolderStopsEarly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, err := newStore(t).create(t, "s", true)
+		require.NoError(t, err)
+		l.die()
+		require.NoError(t, l.Check(t.Context()))
+		time.Sleep(leaseTTL - hlc.MaxWidth)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorIs(t, l.Check(ctx), context.DeadlineExceeded)
+	})
+}
+
 func TestAbandonedAndLost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st := newStore(t)
