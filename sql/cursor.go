@@ -104,8 +104,8 @@ func (c *cursor) allowCurrentOf(p *plan.Physical, locks bool) {
 	}
 }
 
-// noteChange precedes each move of the cursor, and its end. No rollback restores the cursor of an earlier transaction, so the work that
-// uses it cannot be repeated. The cursor of a PL/pgSQL loop is an exception, because a repeated loop opens a new one.
+// noteChange must be called before the cursor moves or closes. A rollback does not restore a cursor from an earlier transaction, so a
+// statement that changes one cannot be repeated. The cursor of a PL/pgSQL loop is an exception, because a repeated loop opens a new one.
 func (c *cursor) noteChange() {
 	if c.kept && !c.looped {
 		c.portals.state.Effects.Irrevocably()
@@ -288,8 +288,7 @@ func (ps *portals) fetch(p *portal, st *ast.Fetch) (session.Tag, error) {
 			return ps.state.Client.Row(r[:len(target.columns)])
 		}
 	}
-	if err = target.cursor.move(st, emit); err != nil {
-		target.failed = true
+	if err = target.move(st, emit); err != nil {
 		ps.state.Client.DiscardRows(!st.Move && !undescribed) // as in PostgreSQL, an error does not follow rows
 	}
 	return tag, err
@@ -306,7 +305,7 @@ func (ps *portals) fetchAll(st *ast.Fetch) (fields []types.Field, rows []types.R
 	}
 	mem := ps.state.Memory.NewAccount()
 	defer mem.Close()
-	err = target.cursor.move(st, func(row types.Row) error {
+	err = target.move(st, func(row types.Row) error {
 		if st.Move {
 			return nil
 		}
@@ -363,14 +362,24 @@ func (c *cursor) readRest() error {
 	})
 }
 
-// move moves the cursor and emits the rows that it passes, in order.
-func (c *cursor) move(st *ast.Fetch, emit func(types.Row) error) error {
-	if c.active {
+// move executes FETCH or MOVE on the portal's cursor. An error may have consumed a row, so the portal cannot be run afterwards.
+func (p *portal) move(st *ast.Fetch, emit func(types.Row) error) error {
+	if p.cursor.active {
 		return sqlstate.New(sqlstate.ObjectInUse, "the cursor is being read")
 	}
-	if err := c.checkPlan(); err != nil {
+	if p.failed {
+		return errCannotRun(p)
+	}
+	if err := p.cursor.checkPlan(); err != nil {
 		return err
 	}
+	err := p.cursor.move(st, emit)
+	p.failed = err != nil
+	return err
+}
+
+// move moves the cursor and emits the rows that it passes, in order.
+func (c *cursor) move(st *ast.Fetch, emit func(types.Row) error) error {
 	defer c.enter()()
 	count := st.Count
 	switch st.Direction {
@@ -480,14 +489,28 @@ func (c *cursor) mayGo(to int64) error {
 	return nil
 }
 
-// holdCursors reads the remaining rows of cursors WITH HOLD before their transaction commits.
-func (ps *portals) holdCursors() (err error) {
-	defer guard.Values(&err)
+// toHold returns the cursors WITH HOLD that must still be read before their transaction commits, in the order of their creation. As in
+// PostgreSQL, a cursor that has failed ends with its transaction.
+func (ps *portals) toHold() (list []*portal) {
 	for _, p := range ps.named {
-		if p.cursor != nil && p.cursor.held && !p.cursor.kept && !p.cursor.active {
-			if err := ps.state.AwaitLease(); err != nil { // the query may call functions
-				return err
+		if c := p.cursor; c != nil && c.held && !c.kept && !c.active {
+			if c.held = !p.failed; c.held && !c.rows.Complete() {
+				list = append(list, p)
 			}
+		}
+	}
+	slices.SortFunc(list, func(a, b *portal) int { return cmp.Compare(a.cursor.opened, b.cursor.opened) })
+	return list
+}
+
+// hold reads the remaining rows of cursors.
+func (ps *portals) hold(list []*portal) (err error) {
+	defer guard.Values(&err)
+	for _, p := range list {
+		if err := ps.state.AwaitLease(); err != nil { // the query may call functions
+			return err
+		}
+		if p.cursor != nil && !p.failed { // a function of an earlier cursor may have used this one
 			if err := p.cursor.readRest(); err != nil {
 				return err
 			}

@@ -116,6 +116,7 @@ type beginning struct {
 	writes   int
 	files    largeobject.Time
 	cursors  cursorTime
+	settings int
 	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
 	savepoint subtransaction
 	undoes    bool
@@ -128,6 +129,7 @@ func (r *retrier) begin(undoes bool) beginning {
 	b := beginning{
 		output: s.Client.Mark(), notices: r.notifications.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
 		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside, cursors: r.block.portals.now,
+		settings: s.Vars.Mark(),
 	}
 	if b.undoes {
 		b.savepoint = r.block.beginSubtransaction()
@@ -142,9 +144,18 @@ func (b *beginning) finished() {
 	}
 }
 
-// rewind removes the answers and the session-level advisory locks of the statement. It returns false if this is impossible.
+// rewind removes the answers and the session-level advisory locks of the statement, and restores the settings and the role. It returns false
+// if this is impossible.
 func (r *retrier) rewind(b *beginning) bool {
-	return r.state.Client.Rewind(b.output) && r.advisory.Undo(b.advisory)
+	s := r.state
+	if !s.Client.Rewind(b.output) || !r.advisory.Undo(b.advisory) {
+		return false
+	}
+	if s.Txn.KV != nil { // a failed commit has already restored them
+		s.Vars.RollbackTo(b.settings)
+		s.UseRole()
+	}
+	return true
 }
 
 // mayStartOver reports whether a later snapshot helps against err, and the effects of the statement can be undone.

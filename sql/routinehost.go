@@ -111,6 +111,9 @@ func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) er
 	if err := h.requireGatewayFor(st); err != nil {
 		return err
 	}
+	if is(st.AST, outlivesRollback) {
+		h.s.state.Effects.Irrevocably()
+	}
 	h.s.executor.ReleaseNumbers()
 	_, err := h.s.utility(routinePortal(st, args))
 	return err
@@ -276,5 +279,5 @@ func (c routineCursor) Close() error           { return c.portals.drop(c.p) }
 func (c routineCursor) Columns() []types.Field { return fieldsOf(c.p.columns) }
 
 func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {
-	return c.p.cursor.move(st, emit)
+	return c.p.move(st, emit)
 }

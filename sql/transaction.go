@@ -115,7 +115,7 @@ func (b *block) chain(chain bool) {
 // commit commits the open transaction, whether explicit or implicit. Afterwards no transaction is open, even if it
 // returns an error.
 func (b *block) commit() error {
-	if err := b.portals.holdCursors(); err != nil {
+	if err := b.finishUserCode(); err != nil {
 		b.abort()
 		return err
 	}
@@ -174,6 +174,31 @@ func (b *block) commit() error {
 	return nil
 }
 
+// finishUserCode runs the deferred triggers and checks, and reads the cursors WITH HOLD to their end. Each of these can call functions that
+// create more of both, so it repeats until nothing is left. No code of users may run in the transaction afterwards.
+func (b *block) finishUserCode() error {
+	for {
+		if err := b.checkDeferred(); err != nil {
+			return err
+		}
+		cursors := b.portals.toHold()
+		if len(cursors) == 0 {
+			return nil
+		}
+		if err := b.portals.hold(cursors); err != nil {
+			return err
+		}
+	}
+}
+
+func (b *block) checkDeferred() (err error) {
+	if !b.state.Txn.Deferred.Pending() {
+		return nil
+	}
+	defer guard.Values(&err)
+	return b.executor.CheckDeferred((*write.Deferred).Check)
+}
+
 // committed ends the open transaction after its commit.
 func (b *block) committed(wrote, wroteTemporary bool) {
 	t := b.state.Txn.KV
@@ -212,8 +237,12 @@ func (b *block) ended(committed bool) {
 		b.routines.Forget()
 	}
 	for _, p := range b.portals.named {
-		if p.cursor != nil {
+		switch {
+		case p.cursor == nil:
+		case p.cursor.held && p.cursor.rows.Complete():
 			p.cursor.kept, p.savepoints = true, 0
+		default: // its query refers to the txn.Txn, which another session reuses next
+			b.portals.close(p)
 		}
 	}
 	b.state.Vars.EndTxn(committed)
@@ -472,16 +501,11 @@ func (b *block) setTransaction(st *ast.SetTransaction) error {
 	return nil
 }
 
-// prepareCommit runs the checks that are only possible at the end of a transaction.
+// prepareCommit runs the checks that are only possible at the end of a transaction, after all code of users.
 func (b *block) prepareCommit() (err error) {
 	defer guard.Values(&err)
 	if err := b.state.Node.Refused(); err != nil {
 		return err
-	}
-	if b.state.Txn.Deferred.Pending() {
-		if err := b.executor.CheckDeferred((*write.Deferred).Check); err != nil {
-			return err
-		}
 	}
 	if err := b.finishJournal(); err != nil {
 		return err

@@ -60,6 +60,9 @@ func (b *block) prepareAs(gid string) error {
 		return sqlstate.New(sqlstate.InvalidParameterValue, "transaction identifier \"%s\" is too long", gid)
 	}
 	t := b.state.EnsureTxn()
+	if err := b.checkDeferred(); err != nil { // first, because a trigger can do what the checks below refuse
+		return err
+	}
 	switch {
 	case b.state.InRecovery():
 		return session.ReadOnlyError("PREPARE TRANSACTION")
@@ -70,8 +73,8 @@ func (b *block) prepareAs(gid string) error {
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	case b.portals.holdsCursor():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
-	case b.state.Txn.Catalog.UsesTemporary():
-		return errPrepareTemporary()
+	case b.state.Txn.Catalog.UsesTemporary(), t.WroteTemporary():
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has operated on temporary objects")
 	case b.advisory.HeldTwice():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE while holding both session-level and transaction-level locks on the same object")
 	case b.state.Args.BeforeCommit != nil:
@@ -83,9 +86,6 @@ func (b *block) prepareAs(gid string) error {
 	b.srv.cfg.Catalog.EndSole()
 	if err := b.prepareCommit(); err != nil {
 		return err
-	}
-	if t.WroteTemporary() { // in a deferred trigger
-		return errPrepareTemporary()
 	}
 	if err := change.CheckPreparable(b.state.Txn.Catalog); err != nil {
 		return err
@@ -121,14 +121,10 @@ func (b *block) releaseGID(row *catalog.Prepared) {
 	_ = b.srv.forgetGID(ctx, row)
 }
 
-func errPrepareTemporary() error {
-	return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has operated on temporary objects")
-}
-
-// holdsCursor reports whether the session has a cursor WITH HOLD. Cursors of earlier transactions count too.
+// holdsCursor reports whether the transaction has created a cursor WITH HOLD.
 func (ps *portals) holdsCursor() bool {
 	for _, p := range ps.named {
-		if p.cursor != nil && p.cursor.held {
+		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
 			return true
 		}
 	}

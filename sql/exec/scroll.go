@@ -52,6 +52,9 @@ func (s *Scroll) Materialize() error {
 // Len returns the number of rows read so far.
 func (s *Scroll) Len() int { return s.rows.Len() }
 
+// Complete reports whether the query has ended. The rows then no longer depend on its transaction.
+func (s *Scroll) Complete() bool { return s.done }
+
 func (s *Scroll) read() error {
 	if s.err != nil {
 		return s.err

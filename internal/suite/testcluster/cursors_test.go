@@ -77,3 +77,39 @@ func TestCursorFailsAfterLosingRows(t *testing.T) {
 		require.Equal(t, "53400", SQLState(err), "%v", err)
 	})
 }
+
+// TestRepetitionRestoresSession lets a function meet a conflict after it has changed the session. The second attempt must begin like the first.
+func TestRepetitionRestoresSession(t *testing.T) {
+	for name, c := range map[string]struct{ change, code string }{
+		"setting":       {change: "PERFORM set_config('app.busy', 'yes', true)"},
+		"whole session": {change: "SET app.busy = 'yes'"},
+		"role":          {change: "SET LOCAL ROLE clerk"},
+		"search path":   {change: "SET LOCAL search_path = pg_catalog, public"},
+		"PREPARE":       {change: "EXECUTE 'PREPARE p AS SELECT'", code: "40001"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			Simulate(t, func(t *testing.T) {
+				nodes := cluster.Start(t, cluster.Options{Nodes: 1})
+				s, other := connect(t, nodes, 1), connect(t, nodes, 1)
+				exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v text); INSERT INTO t VALUES (1, ''); CREATE ROLE clerk; GRANT ALL ON t TO clerk")
+				exec(t, s, "CREATE FUNCTION state() RETURNS text RETURN concat(current_user, current_setting('search_path'), current_setting('app.busy'))")
+				exec(t, s, "SET default_transaction_isolation = 'repeatable read'; SET app.busy = 'no'")
+				want := exec(t, s, "SELECT state()")
+				exec(t, other, "BEGIN; UPDATE t SET v = 'other'")
+				done := make(chan error)
+				go func() {
+					_, err := s.Exec(t.Context(), "DO $$DECLARE seen text := state(); BEGIN PERFORM FROM t; "+c.change+"; UPDATE t SET v = seen; END$$")
+					done <- err
+				}()
+				time.Sleep(time.Second)
+				exec(t, other, "COMMIT")
+				if err := <-done; c.code != "" {
+					require.Equal(t, c.code, SQLState(err), err)
+				} else {
+					require.NoError(t, err)
+					require.Equal(t, want, exec(t, s, "SELECT v FROM t"))
+				}
+			})
+		})
+	}
+}

@@ -132,3 +132,57 @@ fetch k;
 update rekeyed set id = 1 where current of k;
 commit;
 table rekeyed order by id;
+-- A cursor whose FETCH has failed cannot be run again, and is not held.
+begin;
+declare failing cursor with hold for select 1 / (2 - x) from generate_series(1, 3) x;
+savepoint before_fetch;
+fetch 2 from failing;
+rollback to before_fetch;
+commit;
+fetch failing;
+create function fetch_after_errors(query text) returns text language plpgsql as $$
+declare c refcursor; v int; seen text := '';
+begin
+  open c for execute query;
+  for i in 1..3 loop
+    begin fetch c into v; seen := seen || v || ' '; exception when others then seen := seen || sqlstate || ' '; end;
+  end loop;
+  return seen;
+end $$;
+select fetch_after_errors('select 1 / (2 - x) from generate_series(1, 3) x'), fetch_after_errors('values (''1''), (''x''), (''3'')');
+-- Deferred triggers and held cursors can create more of each other during COMMIT.
+create table at_commit (id int primary key, command text);
+create table late_rows (n int);
+insert into late_rows values (1), (2);
+create function run_command(command text) returns int language plpgsql as $$ begin execute command; return 0; end $$;
+create function run_at_commit() returns trigger language plpgsql as $$ begin perform run_command(new.command); return null; end $$;
+create constraint trigger runs after insert on at_commit initially deferred for each row execute function run_at_commit();
+insert into at_commit values (1, 'declare from_trigger cursor with hold for select n from late_rows order by n');
+update late_rows set n = n + 10;
+fetch all from_trigger;
+declare outer_cursor cursor with hold for select run_command('declare from_cursor cursor with hold for select n from late_rows order by n');
+fetch all from_cursor;
+declare writing cursor with hold for select run_command($$insert into at_commit values (2, 'declare third cursor with hold for select count(*) from at_commit')$$);
+fetch all third;
+close all;
+-- A deferred trigger runs before the cursors are held or closed.
+create function late_sum() returns bigint language plpgsql as $$ begin return (select sum(n) from late_rows); end $$;
+begin;
+declare plain cursor for select n from late_rows order by n;
+declare summing cursor with hold for select late_sum();
+insert into at_commit values (3, 'move plain'), (4, 'update late_rows set n = 0');
+commit;
+fetch summing;
+close summing;
+-- PREPARE TRANSACTION refuses what a deferred trigger has done, too.
+create temp table late_temporary (n int);
+begin;
+insert into at_commit values (5, 'declare prepared_cursor cursor with hold for select n from late_rows');
+prepare transaction 'holds a cursor';
+begin;
+insert into at_commit values (6, 'notify late');
+prepare transaction 'notifies';
+begin;
+insert into at_commit values (7, 'select from late_temporary');
+prepare transaction 'reads a temporary table';
+select name from pg_cursors where name <> '';
