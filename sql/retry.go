@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/parser"
 	"github.com/spanlite/spanlite/txn"
@@ -56,12 +57,15 @@ const catchUpsMax = 8
 // statement calls run, and again after each conflict that the policy lets it repeat. restarted tells run that the transaction is new,
 // and so may be its catalog.
 func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) error {
+	if !policy.newSnapshot && !policy.newTxn { // such as SAVEPOINT, whose mark in the settings must last
+		return r.attempt(run, false, policy.nested)
+	}
 	restarted := false
 	for attempt := 0; ; attempt++ {
 		before := r.begin(policy.undoes)
 		err := r.attempt(run, restarted, policy.nested)
 		if err == nil || attempt == query.RetriesMax {
-			before.finished()
+			r.finish(&before)
 			return err
 		}
 		if policy.newSnapshot && r.mayStartOver(&before, err) && r.rewind(&before) {
@@ -71,8 +75,8 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 			restarted = false
 			continue
 		}
-		before.finished()
-		if !policy.newTxn || !r.mayRestart(err, policy.alone) || !r.rewind(&before) {
+		restarts := policy.newTxn && r.mayRestart(err, policy.alone) && r.rewind(&before)
+		if r.finish(&before); !restarts {
 			return err
 		}
 		r.block.portals.closeSince(before.cursors)
@@ -116,7 +120,7 @@ type beginning struct {
 	writes   int
 	files    largeobject.Time
 	cursors  cursorTime
-	settings int
+	settings settings.Checkpoint
 	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
 	savepoint subtransaction
 	undoes    bool
@@ -129,7 +133,7 @@ func (r *retrier) begin(undoes bool) beginning {
 	b := beginning{
 		output: s.Client.Mark(), notices: r.notifications.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
 		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside, cursors: r.block.portals.now,
-		settings: s.Vars.Mark(),
+		settings: s.Vars.Checkpoint(),
 	}
 	if b.undoes {
 		b.savepoint = r.block.beginSubtransaction()
@@ -137,11 +141,12 @@ func (r *retrier) begin(undoes bool) beginning {
 	return b
 }
 
-// finished releases the savepoint. The statement can no longer start over.
-func (b *beginning) finished() {
+// finish releases the savepoint and the checkpoint of the settings. The statement can no longer be undone.
+func (r *retrier) finish(b *beginning) {
 	if b.undoes {
 		b.savepoint.forget()
 	}
+	r.state.Vars.Release(b.settings)
 }
 
 // rewind removes the answers and the session-level advisory locks of the statement, and restores the settings and the role. It returns false
@@ -152,7 +157,7 @@ func (r *retrier) rewind(b *beginning) bool {
 		return false
 	}
 	if s.Txn.KV != nil { // a failed commit has already restored them
-		s.Vars.RollbackTo(b.settings)
+		s.Vars.RollbackTo(b.settings.Mark)
 		s.UseRole()
 	}
 	return true

@@ -355,6 +355,27 @@ func (s *Set) Mark() int {
 	return s.marked
 }
 
+// Checkpoint is a mark that its owner gives up again, unlike that of Mark.
+type Checkpoint struct {
+	// Mark is the argument for RollbackTo. outer is the mark before it.
+	Mark, outer int
+}
+
+// Checkpoint is like Mark, for work that may be repeated. The caller must call Release when the work ends.
+func (s *Set) Checkpoint() Checkpoint {
+	outer := s.marked
+	return Checkpoint{s.Mark(), outer}
+}
+
+// Release gives up a checkpoint and all later marks. Without it, a loop that assigns one variable would need an undo record for each round.
+func (s *Set) Release(c Checkpoint) {
+	s.marked = min(s.marked, c.outer)
+	if i := c.Mark; i > s.marked && i < len(s.undo) && s.undo[i].name == s.undo[i-1].name && s.undo[i].local == s.undo[i-1].local {
+		s.hold(-s.undo[i].size())
+		s.undo = slices.Delete(s.undo, i, i+1)
+	}
+}
+
 // RollbackTo undoes the changes made since mark.
 func (s *Set) RollbackTo(mark int) {
 	for i := len(s.undo) - 1; i >= mark; i-- {

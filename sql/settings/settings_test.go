@@ -78,3 +78,27 @@ func TestReload(t *testing.T) {
 	s.ResetAll()
 	expect(map[string]string{"statement_timeout": "5s", "work_mem": "1MB", "app.mode": "x"})
 }
+
+// TestCheckpoints checks that released checkpoints leave one undo record for a variable, and that an earlier mark still works.
+func TestCheckpoints(t *testing.T) {
+	s := New(func(int64) error { return nil })
+	assign := func(value string) {
+		c := s.Checkpoint()
+		if err := s.Assign("app.user", value, true); err != nil {
+			t.Fatal(err)
+		}
+		s.Release(c)
+	}
+	assign("ann")
+	mark := s.Mark()
+	for range 100 {
+		assign("bob")
+	}
+	if len(s.undo) != 2 {
+		t.Errorf("there are %d undo records", len(s.undo))
+	}
+	s.RollbackTo(mark)
+	if got, _ := s.Custom("app.user"); got != "ann" {
+		t.Errorf("the value after the rollback is %q", got)
+	}
+}
