@@ -69,13 +69,17 @@ type cursor struct {
 // cursorTime orders the events of a session's cursors, so that a statement that starts over can undo its own.
 type cursorTime uint64
 
+// never is later than all events.
+const never = ^cursorTime(0)
+
 func (ps *portals) tick() cursorTime {
 	ps.now++
 	return ps.now
 }
 
-// movedSince reports whether a cursor that was already open at t has moved since then.
+// movedSince reports whether a cursor that was already open at t has moved since then, or the running statement has closed it.
 func (ps *portals) movedSince(t cursorTime) (moved bool) {
+	moved = ps.oldestClosed <= t
 	ps.each(func(p *portal) { moved = moved || p.cursor != nil && p.cursor.opened <= t && p.cursor.fetched > t })
 	return moved
 }
@@ -114,6 +118,7 @@ func (c *cursor) noteChange() {
 
 func (c *cursor) close() {
 	c.noteChange()
+	c.portals.oldestClosed = min(c.portals.oldestClosed, c.opened)
 	if c.mark != nil {
 		c.mark.Close()
 	}
@@ -237,10 +242,16 @@ func (c *cursor) findRow(key keys.Key) (keys.Key, error) {
 	return s.Txn.KV.FindRow(s.Ctx, key, c.mark, lock)
 }
 
-// changesRowsOf reports whether p is an UPDATE or DELETE of a table.
+// changesRowsOf reports whether p may update or delete rows of a table, also in a WITH query.
 func changesRowsOf(p *plan.Physical, table catalog.ID) bool {
 	i := slices.IndexFunc(p.Tables, func(t *catalog.Table) bool { return t.ID == table })
-	return i >= 0 && p.Uses[i] >= catalog.UseWrite && (p.Kind == plan.KindUpdate || p.Kind == plan.KindDelete)
+	return i >= 0 && p.Uses[i] >= catalog.UseWrite &&
+		(p.Kind == plan.KindUpdate || p.Kind == plan.KindDelete || slices.ContainsFunc(p.CTEs, updatesOrDeletes))
+}
+
+func updatesOrDeletes(q *plan.PCTE) bool {
+	_, inserts := q.Plan.(*plan.PInsert)
+	return q.Modifies && !inserts
 }
 
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.

@@ -11,7 +11,7 @@ import (
 // This file repeats pipelines of the extended protocol after conflicts. A pipeline is a
 // sequence of Execute messages that the client sends before it reads the answers. It can be repeated if the transaction began
 // with it and none of the answers has been sent. The bound parameters are kept for this. The answers to other messages (Parse,
-// Bind, Describe, Close) stay the same.
+// Bind, Describe, Close) stay the same. These messages are not repeated, so the Close of a name that a step may have used prevents a repetition.
 
 // pipeline records the executions in the current transaction.
 type pipeline struct {
@@ -39,10 +39,12 @@ const (
 )
 
 // enter records a portal before its execution, so that it can run again if a later step fails.
-func (l *pipeline) enter(s *session.State, p *portal, rowsMax int64) {
+func (l *pipeline) enter(r *retrier, p *portal, rowsMax int64) {
+	s := r.state
 	if s.Txn.Block == session.BlockNone {
 		l.reset()
-		l.whole, l.repetition = true, repetition{began: time.Now(), mark: s.Client.Mark(), lasting: s.Effects.Lasting}
+		l.whole, l.repetition = true, repetition{began: time.Now()}
+		r.beginTransaction(&l.repetition)
 	}
 	if !l.whole {
 		return
@@ -53,7 +55,9 @@ func (l *pipeline) enter(s *session.State, p *portal, rowsMax int64) {
 	if p.ps.name == "" {
 		l.bytes += planBytes * int64(len(p.text))
 	}
-	if p.run != nil || p.done || p.name != "" || rowsMax != 0 && p.columns != nil || is(p.stmt.AST, outlivesRollback) ||
+	// A parameter can contain the OID of an object that the transaction has created. The next attempt would give it another OID.
+	mayNameNewObject := len(p.params) > 0 && s.Txn.Catalog != nil && s.Txn.Catalog.HasChanges()
+	if mayNameNewObject || p.run != nil || p.done || p.name != "" || rowsMax != 0 && p.columns != nil || is(p.stmt.AST, outlivesRollback) ||
 		len(l.steps) == pipelineStepsMax || l.bytes > pipelineBytesMax {
 		l.reset()
 		return

@@ -38,6 +38,8 @@ type portals struct {
 	unstarted map[*portal]struct{}
 	// now advances whenever a cursor is opened or moved.
 	now cursorTime
+	// oldestClosed is the earliest time of opening among the cursors that the running statement has closed.
+	oldestClosed cursorTime
 	// Most clients use only the unnamed portal. It is reused, and is not in the map.
 	unnamed portal
 }
@@ -351,6 +353,9 @@ func (s *Session) DescribePortal(name []byte) ([]session.Column, []int16, error)
 // ClosePortal handles Close for a portal.
 func (s *Session) ClosePortal(name []byte) {
 	if p, err := s.portals.find(name); err == nil {
+		if p.name != "" {
+			s.retrier.pipeline.reset()
+		}
 		s.portals.close(p)
 	}
 }
@@ -469,7 +474,7 @@ func (s *Session) execute(p *portal, rowsMax int64) error {
 	case s.state.Txn.Block == session.BlockNone && s.isAlone(st):
 		err = s.executePortal(p, rowsMax, execution{alone: true, extended: true})
 	default:
-		s.retrier.pipeline.enter(s.state, p, rowsMax)
+		s.retrier.pipeline.enter(s.retrier, p, rowsMax)
 		s.block.enterImplicit(st)
 		if err = s.executePortal(p, rowsMax, execution{extended: true}); err != nil {
 			err = s.repeatPipeline(err, false)

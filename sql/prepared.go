@@ -284,6 +284,7 @@ func (s *Session) CloseStatement(name []byte) {
 		s.prepared.unnamed = nil
 		return
 	}
+	s.retrier.pipeline.reset()
 	s.prepared.drop(string(name))
 }
 

@@ -121,6 +121,9 @@ type beginning struct {
 	files    largeobject.Time
 	cursors  cursorTime
 	settings settings.Checkpoint
+	traces   traces
+	// oldestClosed is portals.oldestClosed of the calling statement.
+	oldestClosed cursorTime
 	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
 	savepoint subtransaction
 	undoes    bool
@@ -128,29 +131,50 @@ type beginning struct {
 	ended bool
 }
 
+// traces is the state of a session that a rollback does not restore, but a repetition does.
+type traces struct {
+	currvals query.CurrvalCheckpoint
+	// customs is settings.Set.Created.
+	customs int
+}
+
+// removeTraces restores such state. The caller has rolled back the settings.
+func (r *retrier) removeTraces(t traces) {
+	r.block.executor.Currvals().RollbackTo(t.currvals)
+	r.state.Vars.ForgetCreated(t.customs)
+}
+
 func (r *retrier) begin(undoes bool) beginning {
 	s, t := r.state, r.state.Txn.KV
 	b := beginning{
 		output: s.Client.Mark(), notices: r.notifications.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
 		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside, cursors: r.block.portals.now,
-		settings: s.Vars.Checkpoint(),
+		settings: s.Vars.Checkpoint(), traces: traces{r.block.executor.Currvals().Checkpoint(), s.Vars.Created()},
+		oldestClosed: r.block.portals.oldestClosed,
 	}
+	r.block.portals.oldestClosed = never
 	if b.undoes {
 		b.savepoint = r.block.beginSubtransaction()
 	}
 	return b
 }
 
-// finish releases the savepoint and the checkpoint of the settings. The statement can no longer be undone.
+// finish releases the savepoint and the checkpoints. The statement can no longer be undone.
 func (r *retrier) finish(b *beginning) {
 	if b.undoes {
 		b.savepoint.forget()
 	}
-	r.state.Vars.Release(b.settings)
+	r.release(b)
 }
 
-// rewind removes the answers and the session-level advisory locks of the statement, and restores the settings and the role. It returns false
-// if this is impossible.
+func (r *retrier) release(b *beginning) {
+	r.state.Vars.Release(b.settings)
+	r.block.executor.Currvals().Release(b.traces.currvals)
+	r.block.portals.oldestClosed = min(r.block.portals.oldestClosed, b.oldestClosed)
+}
+
+// rewind removes the answers and the session-level advisory locks of the statement, and restores the settings, the role and currval. It
+// returns false if this is impossible.
 func (r *retrier) rewind(b *beginning) bool {
 	s := r.state
 	if !s.Client.Rewind(b.output) || !r.advisory.Undo(b.advisory) {
@@ -160,6 +184,7 @@ func (r *retrier) rewind(b *beginning) bool {
 		s.Vars.RollbackTo(b.settings.Mark)
 		s.UseRole()
 	}
+	r.removeTraces(b.traces)
 	return true
 }
 
@@ -174,6 +199,7 @@ func (r *retrier) mayStartOver(b *beginning, err error) bool {
 
 // startOver undoes the effects of a statement within its transaction.
 func (r *retrier) startOver(b *beginning, cause error) error {
+	defer r.release(b)
 	r.recorder.CountRetry(cause)
 	r.notifications.RollbackTo(b.notices)
 	r.files.CloseSince(b.files)
@@ -250,6 +276,13 @@ type repetition struct {
 	// mark is the position of the transaction's first answer. lasting is the value of Effects.Lasting at that time.
 	mark    session.OutputMark
 	lasting int
+	traces  traces
+}
+
+// beginTransaction records the state before an attempt at a transaction.
+func (r *retrier) beginTransaction(t *repetition) {
+	t.mark, t.lasting = r.state.Client.Mark(), r.state.Effects.Lasting
+	t.traces = traces{r.block.executor.Currvals().BeginTransaction(), r.state.Vars.Created()}
 }
 
 // repeatsMax is the maximum number of repetitions of a transaction. Retries of its first statement alone are not counted.
@@ -267,6 +300,7 @@ func (r *retrier) repeat(t *repetition, err error) bool {
 	if s.Txn.Block != session.BlockNone { // a failed commit has already closed the transaction
 		r.block.abort()
 	}
+	r.removeTraces(t.traces)
 	t.count++
 	return true
 }
@@ -286,7 +320,7 @@ func (r *retrier) enterStatement(m *message, i int) {
 	if m.first != i {
 		m.first, m.count, m.began = i, 0, time.Now()
 	}
-	m.mark, m.lasting = r.state.Client.Mark(), r.state.Effects.Lasting
+	r.beginTransaction(&m.repetition)
 }
 
 // leave records that a statement has run. The transaction that begins after AND CHAIN cannot be repeated.

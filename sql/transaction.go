@@ -98,6 +98,9 @@ func (b *block) rollbackStatement(chain bool) (session.Tag, error) {
 		}
 		b.state.Warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
 	}
+	if t := &b.state.Txn; len(t.Savepoints) > 0 { // a chained transaction does not get the modes of a savepoint
+		t.ReadOnly, t.Deferrable = t.Savepoints[0].ReadOnly, t.Savepoints[0].Deferrable
+	}
 	b.abort()
 	b.chain(chain)
 	return session.Tag{Name: "ROLLBACK"}, nil

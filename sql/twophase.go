@@ -124,7 +124,7 @@ func (b *block) releaseGID(row *catalog.Prepared) {
 // holdsCursor reports whether the transaction has created a cursor WITH HOLD.
 func (ps *portals) holdsCursor() bool {
 	for _, p := range ps.named {
-		if p.cursor != nil && p.cursor.held && !p.cursor.kept {
+		if p.cursor != nil && p.cursor.held && !p.cursor.kept && !p.failed {
 			return true
 		}
 	}

@@ -30,10 +30,9 @@ type EvalContext struct {
 
 	statementState
 
-	User, SessionUser, Database string
-	BackendPID                  int32
-	// Alphabet has the character classes of the database's default collation, for patterns without a collation of their own, as in like_regex.
-	Alphabet regex.Alphabet
+	User, SessionUser string
+	Database          Database
+	BackendPID        int32
 
 	// The callbacks below may be nil. Functions that need a missing one return the error 0A000.
 	Session   Session
@@ -70,6 +69,13 @@ type scratch struct {
 	operandVecs []*types.Vec
 	// arrays has the long arrays that ANY and ALL have last searched.
 	arrays map[*ScalarArray]*searchedArray
+}
+
+// Database describes the database in which an expression runs.
+type Database struct {
+	Name string
+	// Alphabet has the character classes of the default collation, for patterns without a collation of their own, as in like_regex.
+	Alphabet regex.Alphabet
 }
 
 // Seed is the generator that setseed has chosen.

@@ -165,9 +165,12 @@ func (ex *Executor) ReleaseNumbers() { ex.sequences.release() }
 // ForgetSequences discards the values for currval and lastval, and the draws of a remote executor.
 func (ex *Executor) ForgetSequences() {
 	q := &ex.sequences
-	q.last, q.drawn = 0, q.drawn[:0]
-	clear(q.values)
+	q.drawn = q.drawn[:0]
+	q.currvals.forget()
 }
+
+// Currvals returns the session's results of currval and lastval.
+func (ex *Executor) Currvals() *Currvals { return &ex.sequences.currvals }
 
 // Enter prepares the transaction for the execution of a plan, and returns this plan. Portals and all statements that contain a
 // query start here. It checks that the transaction may write if the plan does, takes the snapshot, and registers the transaction

@@ -62,7 +62,7 @@ func (n *Node) NewSession(cfg Config) (*Planner, *Executor, *Past) {
 	ex := &Executor{node: n, state: s, access: cfg.Access, recorder: cfg.Recorder, planner: pl, views: cfg.Views, env: n.Env}
 	ex.env.Host, ex.env.Sequences, ex.env.Triggers, ex.env.Temp = execHost{ex}, execHost{ex}, cfg.Triggers, s.Temp.Space
 	ex.env.Active, ex.env.Deferred, ex.env.Changes, ex.env.Journal = &s.Active, &s.Txn.Deferred, &s.Txn.Changes, &s.Journal
-	ex.sequences = sequences{state: s, access: cfg.Access, schema: n.Schema, values: map[types.OID]int64{}}
+	ex.sequences = sequences{state: s, access: cfg.Access, schema: n.Schema, currvals: Currvals{values: map[types.OID]currval{}}}
 	pl.past = &Past{state: s, planner: pl, executor: ex, newScope: cfg.NewScope}
 	s.Eval.Sequences, s.Vars.Conversion.Domains = &ex.sequences, domains{s, pl, cfg.TypeName}
 	return pl, ex, pl.past

@@ -54,16 +54,16 @@ func (ex *Executor) Draws() (draws []Draw) {
 
 // LastDraws is like Draws for all statements of a session. It returns nil if lastval is not defined.
 func (ex *Executor) LastDraws() (draws []Draw) {
-	q := &ex.sequences
+	q := ex.Currvals()
 	if q.last == 0 {
 		return nil
 	}
 	for _, id := range slices.Sorted(maps.Keys(q.values)) {
 		if id != q.last {
-			draws = append(draws, Draw{id, q.values[id]})
+			draws = append(draws, Draw{id, q.values[id].value})
 		}
 	}
-	return append(draws, Draw{q.last, q.values[q.last]})
+	return append(draws, Draw{q.last, q.values[q.last].value})
 }
 
 // Writes returns the state that the writes of the session share.
@@ -72,7 +72,7 @@ func (ex *Executor) Writes() *write.Session { return &ex.env.Session }
 // NoteDraws makes draws the results of currval and lastval.
 func (ex *Executor) NoteDraws(draws []Draw) {
 	for _, d := range draws {
-		ex.sequences.values[d.Sequence], ex.sequences.last = d.Value, d.Sequence
+		ex.Currvals().draw(d.Sequence, d.Value)
 	}
 }
 
@@ -94,8 +94,8 @@ func (q *sequences) draw(ctx context.Context, id types.OID, out []int64) error {
 	coll := q.state.Catalog()
 	if !q.state.Args.RemoteExecutor {
 		if seq, err := sequence.Of(coll, id); err == nil && (seq.Cache > 1 || seq.Cycle) {
-			_ = q.state.RequireGateway()                         // the profile of the statement learns that a remote executor would decline
-			if _, used := q.values[id]; !used && seq.Cache > 1 { // as in PostgreSQL, a new session notices a setval, even on another node
+			_ = q.state.RequireGateway()                               // the profile of the statement learns that a remote executor would decline
+			if _, used := q.currvals.get(id); !used && seq.Cache > 1 { // as in PostgreSQL, a new session notices a setval, even on another node
 				q.schema.DropCache(seq)
 			}
 		}

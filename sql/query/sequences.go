@@ -15,12 +15,10 @@ import (
 
 // sequences implements nextval and similar functions for a session.
 type sequences struct {
-	state  *session.State
-	access *access.Checker
-	schema *change.Node
-	// values has the results of currval. last is the sequence of lastval.
-	values map[types.OID]int64
-	last   types.OID
+	state    *session.State
+	access   *access.Checker
+	schema   *change.Node
+	currvals Currvals
 	// reservation has the numbers for the AFTER triggers that are firing.
 	reservation sequence.Reservation
 	// drawn has one run for each sequence that a remote executor has used. The most recent one is last.
@@ -67,8 +65,7 @@ func (q *sequences) NextIdentity(ctx context.Context, seq types.OID, out []int64
 	if err := q.draw(ctx, seq, out); err != nil {
 		return err
 	}
-	q.values[seq] = out[len(out)-1]
-	q.last = seq
+	q.currvals.draw(seq, out[len(out)-1])
 	return nil
 }
 
@@ -77,7 +74,7 @@ func (q *sequences) Currval(ctx context.Context, seq types.OID) (int64, error) {
 	if err := q.access.CheckSequence(seq, catalog.PrivUsage|catalog.PrivSelect); err != nil {
 		return 0, err
 	}
-	v, ok := q.values[seq]
+	v, ok := q.currvals.get(seq)
 	if !ok {
 		_ = q.state.RequireGateway()
 		name := catalog.NameOf(q.state.Catalog().ByID(catalog.ID(seq)))
@@ -98,25 +95,27 @@ func (q *sequences) Setval(ctx context.Context, seq types.OID, value int64, isCa
 		return err
 	}
 	q.release()
+	q.state.Effects.Irrevocably() // earlier work would draw other numbers if it were repeated
 	if err := q.schema.Setval(ctx, q.state.Catalog(), seq, value, isCalled); err != nil {
 		return err
 	}
 	if isCalled {
-		q.values[seq] = value
+		q.currvals.set(seq, value)
 	}
 	return nil
 }
 
 // Lastval implements expr.Sequences.
 func (q *sequences) Lastval(ctx context.Context) (int64, error) {
-	if q.last == 0 || q.state.Catalog().ByID(catalog.ID(q.last)) == nil {
+	last := q.currvals.last
+	if last == 0 || q.state.Catalog().ByID(catalog.ID(last)) == nil {
 		_ = q.state.RequireGateway()
 		return 0, sqlstate.New(sqlstate.ObjectNotInPrereqState, "lastval is not yet defined in this session")
 	}
-	if err := q.access.CheckSequence(q.last, catalog.PrivUsage|catalog.PrivSelect); err != nil {
+	if err := q.access.CheckSequence(last, catalog.PrivUsage|catalog.PrivSelect); err != nil {
 		return 0, err
 	}
-	return q.values[q.last], nil
+	return q.currvals.values[last].value, nil
 }
 
 // checkSequenceWritable returns an error if the transaction is read-only, unless the sequence is temporary.

@@ -140,7 +140,7 @@ type State struct {
 // Effects counts the calls whose effects a rollback does not undo. They limit what the server may repeat after a conflict.
 type Effects struct {
 	// Lasting counts the calls that have acquired or released session-level advisory locks, or have used replication slots or the cursors
-	// of earlier transactions, or have changed prepared statements.
+	// of earlier transactions, or have changed prepared statements, or have called setval.
 	Lasting int
 	// Irrevocable counts those of them that nothing can undo. These are all except the acquisitions.
 	Irrevocable int
@@ -164,8 +164,8 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 	s.Eval = &expr.EvalContext{
 		Seed: new(expr.Seed),
 		Ctx:  s.Ctx, Settings: &s.Vars.Conversion, Clock: node.Clock,
-		User: s.User, SessionUser: args.User, Database: args.Database, BackendPID: int32(args.PID),
-		Alphabet: db.Locale.Collation().Alphabet(),
+		User: s.User, SessionUser: args.User, BackendPID: int32(args.PID),
+		Database: expr.Database{Name: args.Database, Alphabet: db.Locale.Collation().Alphabet()},
 	}
 	s.SetTurnOwner(func() (uint32, bool) { return args.PID, s.Txn.HasLocks() })
 	s.Temp.open(node, s.LoginUserID, s.admitTemporary, s.LoseTemporary)

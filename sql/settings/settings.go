@@ -303,6 +303,9 @@ func (s *Set) ResetAll() {
 func (s *Set) store(key string, v *Variable, value string, local, undoable bool) {
 	s.texts.changes++
 	old, had := s.texts.byName[key]
+	if v == nil && !had && undoable {
+		s.texts.created = append(s.texts.created, key)
+	}
 	if n := len(s.undo); undoable && (n <= s.marked || s.undo[n-1].name != key || s.undo[n-1].local != local) {
 		// As in PostgreSQL, a custom variable exists until the session ends. Undoing its first value leaves it empty.
 		u := undoRecord{name: key, value: old, set: had || v == nil, local: local}
@@ -374,6 +377,18 @@ func (s *Set) Release(c Checkpoint) {
 		s.hold(-s.undo[i].size())
 		s.undo = slices.Delete(s.undo, i, i+1)
 	}
+}
+
+// Created counts the custom variables that assignments have created.
+func (s *Set) Created() int { return len(s.texts.created) }
+
+// ForgetCreated removes the custom variables that were created after a call of Created. Their assignments must have been undone. A rollback
+// leaves such a variable empty, but work that is repeated must not find a trace of its first attempt.
+func (s *Set) ForgetCreated(count int) {
+	for _, name := range s.texts.created[count:] {
+		s.restore(undoRecord{name: name})
+	}
+	s.texts.created = s.texts.created[:count]
 }
 
 // RollbackTo undoes the changes made since mark.

@@ -10,6 +10,8 @@ import (
 
 // texts has the values that differ from Variable.Boot.
 type texts struct {
+	// created lists the custom variables that assignments have created, in this order.
+	created []string
 	// byName has the names in lower case as its keys.
 	byName map[string]string
 	// encoded caches the result of Set.Encoded. It is nil after a change.

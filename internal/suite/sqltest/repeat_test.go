@@ -36,12 +36,16 @@ func TestMessageIsRepeated(t *testing.T) {
 		// Earlier transactions in the message are not repeated.
 		{"", "INSERT INTO log VALUES (2); COMMIT; SELECT v FROM t WHERE id = 2; " + update, "", []string{"[]", "[]", "[[V]]", "[]"}},
 		{"", "SET TimeZone = 'Asia/Tokyo'; SHOW TimeZone; SELECT 1 FROM t LIMIT 1; " + update, "", []string{"[]", "[[Asia/Tokyo]]", "[[1]]", "[]"}},
+		// The second attempt finds no trace of the first one, although a rollback would leave these.
+		{"CREATE SEQUENCE s; SELECT nextval('s')", "SELECT currval('s'), lastval(); SELECT nextval('s') > 1 FROM t LIMIT 1; " + update, "", []string{"[[1 1]]", "[[t]]", "[]"}},
+		{"", "SELECT current_setting('app.x', true) IS NULL FROM t LIMIT 1; SET app.x = 1; " + update, "", []string{"[[t]]", "[]", "[]"}},
 		// The following messages are not repeated: the client has seen a part of the transaction, or a rollback does not undo
 		// everything.
 		{"BEGIN; SELECT v FROM t", "SELECT v FROM t; " + update, "40001", nil},
 		{"", "SELECT v FROM t; COMMIT AND CHAIN; SELECT v FROM t; " + update, "25P01", nil},
 		{"", "BEGIN; COMMIT AND CHAIN; SELECT v FROM t; " + update + "; COMMIT", "40001", nil},
 		{"", "SELECT pg_advisory_lock(1) FROM t; " + update, "40001", nil},
+		{"", "SELECT setval('s', currval('s') + 100) FROM t; " + update, "40001", nil},
 		{"", "PREPARE p AS SELECT v FROM t; SELECT v FROM t; " + update, "40001", nil},
 		{"", "SELECT repeat('x', 1000000) FROM t; " + update, "40001", nil},
 	} {
@@ -157,6 +161,9 @@ func TestPipelineIsRepeated(t *testing.T) {
 		{"seen", "repeatable read", []string{
 			"SELECT v, repeat('x', 1000000) FROM t WHERE id = $1", "UPDATE t SET v = v + 10 WHERE id = $1",
 		}, "40001", ""},
+		{"defined", "repeatable read", []string{ // the parameter could be the OID of the new table
+			"CREATE TABLE new ()", "SELECT v FROM t WHERE id = $1", "UPDATE t SET v = v + 10 WHERE id = $1",
+		}, "40001", ""},
 		{"chained", "repeatable read", []string{
 			"BEGIN", "INSERT INTO log VALUES (100)", "COMMIT AND CHAIN", "SELECT v FROM t WHERE id = $1", "UPDATE t SET v = v + 10 WHERE id = $1",
 		}, "40001", ""},
@@ -201,4 +208,26 @@ func TestPipelineIsRepeated(t *testing.T) {
 	rows, err := a.Query(ctx, "SELECT v FROM log ORDER BY v")
 	require.NoError(t, err)
 	require.Equal(t, []string{"[1]", "[23]", "[100]"}, rows)
+}
+
+// TestPipelineWithCloseIsNotRepeated closes a statement that an earlier step has used. A second attempt would miss it, or run its successor.
+func TestPipelineWithCloseIsNotRepeated(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := startNode(t, inMemory())
+	a, b := sqlclient.Connect(t, ctx, n), sqlclient.Connect(t, ctx, n)
+	a.Must(ctx, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)")
+	b.Must(ctx, "SET default_transaction_isolation = 'repeatable read'; PREPARE p AS SELECT v FROM t")
+	a.Must(ctx, "BEGIN; UPDATE t SET v = 1")
+	pipeline := b.Conn.StartPipeline(ctx)
+	pipeline.SendQueryParams("EXECUTE p", nil, nil, nil, nil)
+	pipeline.SendDeallocate("p")
+	pipeline.SendQueryParams("UPDATE t SET v = v + 10", nil, nil, nil, nil)
+	require.NoError(t, pipeline.Sync())
+	require.Eventually(t, func() bool {
+		waits, err := a.Query(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted")
+		return err == nil && waits[0] == "[1]"
+	}, 20*time.Second, time.Millisecond)
+	a.Must(ctx, "COMMIT")
+	require.Equal(t, "40001", sqlclient.Code(pipeline.Close()))
 }

@@ -85,6 +85,9 @@ func TestRepetitionRestoresSession(t *testing.T) {
 		"whole session": {change: "SET app.busy = 'yes'"},
 		"role":          {change: "SET LOCAL ROLE clerk"},
 		"search path":   {change: "SET LOCAL search_path = pg_catalog, public"},
+		"new setting":   {change: "SET app.new = 1"},
+		"currval":       {change: "PERFORM nextval('s')"},
+		"setval":        {change: "PERFORM setval('s', 7)", code: "40001"},
 		"PREPARE":       {change: "EXECUTE 'PREPARE p AS SELECT'", code: "40001"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -92,7 +95,9 @@ func TestRepetitionRestoresSession(t *testing.T) {
 				nodes := cluster.Start(t, cluster.Options{Nodes: 1})
 				s, other := connect(t, nodes, 1), connect(t, nodes, 1)
 				exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v text); INSERT INTO t VALUES (1, ''); CREATE ROLE clerk; GRANT ALL ON t TO clerk")
-				exec(t, s, "CREATE FUNCTION state() RETURNS text RETURN concat(current_user, current_setting('search_path'), current_setting('app.busy'))")
+				exec(t, s, "CREATE SEQUENCE s; GRANT ALL ON s TO clerk; SELECT nextval('s')")
+				exec(t, s, `CREATE FUNCTION state() RETURNS text RETURN concat(current_user, current_setting('search_path'), current_setting('app.busy'),
+					current_setting('app.new', true) IS NULL, currval('s'))`)
 				exec(t, s, "SET default_transaction_isolation = 'repeatable read'; SET app.busy = 'no'")
 				want := exec(t, s, "SELECT state()")
 				exec(t, other, "BEGIN; UPDATE t SET v = 'other'")
@@ -110,6 +115,26 @@ func TestRepetitionRestoresSession(t *testing.T) {
 					require.Equal(t, want, exec(t, s, "SELECT v FROM t"))
 				}
 			})
+		})
+	}
+}
+
+// TestCurrentOfFollowsRow gives the row of a cursor another key, and gives its old key to a second row.
+func TestCurrentOfFollowsRow(t *testing.T) {
+	for text, want := range map[string][][]string{
+		"UPDATE t SET v = 7 WHERE CURRENT OF c":                                     {{"1", "0"}, {"10", "7"}},
+		"WITH w AS (UPDATE t SET v = 7 WHERE CURRENT OF c RETURNING k) TABLE w":     {{"1", "0"}, {"10", "7"}},
+		"WITH w AS (DELETE FROM t WHERE CURRENT OF c) INSERT INTO t VALUES (20, 0)": {{"1", "0"}, {"20", "0"}},
+	} {
+		Simulate(t, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{Nodes: 1})
+			s, other := connect(t, c, 1), connect(t, c, 1)
+			exec(t, s, "CREATE TABLE t (k int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0), (2, 0)")
+			exec(t, s, "BEGIN ISOLATION LEVEL READ COMMITTED; DECLARE c CURSOR FOR SELECT * FROM t WHERE k = 1; FETCH c")
+			exec(t, other, "UPDATE t SET k = 10 WHERE k = 1; UPDATE t SET k = 1 WHERE k = 2")
+			exec(t, s, text)
+			exec(t, s, "COMMIT")
+			require.Equal(t, want, exec(t, s, "SELECT k, v FROM t ORDER BY k"), text)
 		})
 	}
 }

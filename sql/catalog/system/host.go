@@ -132,7 +132,7 @@ type PreparedTransaction struct {
 func pgPreparedXacts(r *reader) {
 	eachOfHost(r, Host.Prepared, func(p PreparedTransaction) {
 		pgPreparedXactsRow{
-			transaction: number(int64(p.XID)), gid: text(p.GID), prepared: timestamp(p.Prepared), owner: text(p.Owner),
+			transaction: number(int64(p.XID)), gid: text(p.GID), prepared: timestamp(p.Prepared), owner: textOrNull(p.Owner),
 			database: text(p.Database),
 		}.emit(r)
 	})

@@ -225,7 +225,7 @@ func appendSettings(w *expr.Encoder, ec *expr.EvalContext) bool {
 		return false
 	}
 	w.Bytes([]byte(name))
-	for _, n := range []int{int(s.DateStyle), int(s.DateOrder), int(s.IntervalStyle), s.ExtraFloatDigits, int(s.Now), int(ec.TxnTime), int(ec.StmtTime), int(ec.Alphabet)} {
+	for _, n := range []int{int(s.DateStyle), int(s.DateOrder), int(s.IntervalStyle), s.ExtraFloatDigits, int(s.Now), int(ec.TxnTime), int(ec.StmtTime), int(ec.Database.Alphabet)} {
 		w.Int(n)
 	}
 	w.Bool(s.ByteaEscape)
@@ -242,7 +242,7 @@ func readSettings(d *expr.Decoder) (*expr.EvalContext, error) {
 	s.DateStyle, s.DateOrder, s.IntervalStyle = types.DateStyle(d.Int()), types.DateOrder(d.Int()), types.IntervalStyle(d.Int())
 	s.ExtraFloatDigits, s.Now = d.Int(), int64(d.Int())
 	ec := expr.NewEvalContext(context.Background(), s)
-	ec.TxnTime, ec.StmtTime, ec.Alphabet = int64(d.Int()), int64(d.Int()), regex.Alphabet(d.Int())
+	ec.TxnTime, ec.StmtTime, ec.Database.Alphabet = int64(d.Int()), int64(d.Int()), regex.Alphabet(d.Int())
 	s.ByteaEscape = d.Bool()
 	return ec, nil
 }

@@ -30,7 +30,7 @@ func testSettings() *types.Settings {
 
 func testContext(s *types.Settings) *expr.EvalContext {
 	ec := expr.NewEvalContext(context.Background(), s)
-	ec.User, ec.SessionUser, ec.Database = "postgres", "postgres", "postgres"
+	ec.User, ec.SessionUser, ec.Database.Name = "postgres", "postgres", "postgres"
 	return ec
 }
 

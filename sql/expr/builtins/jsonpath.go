@@ -469,7 +469,7 @@ func (r *pathRun) holds(n *jsonpath.Node, a, b pathItem) (truth, error) {
 			return isUnknown, nil
 		}
 		flags := jsonpath.LikeFlags(n.Flags)
-		flags.Alphabet = r.ec.Alphabet
+		flags.Alphabet = r.ec.Database.Alphabet
 		re, err := compile(r.ec, n.Text, flags)
 		if err != nil {
 			return isUnknown, err

@@ -272,8 +272,8 @@ func systemFunctions() []*expr.Function {
 	user := func(ec *ctx) string { return ec.User }
 	return []*expr.Function{
 		stable(fn0("version", text, func(*ctx) (datum, error) { return str(VersionText), nil })),
-		ident("current_database", func(ec *ctx) string { return ec.Database }),
-		ident("current_catalog", func(ec *ctx) string { return ec.Database }),
+		ident("current_database", func(ec *ctx) string { return ec.Database.Name }),
+		ident("current_catalog", func(ec *ctx) string { return ec.Database.Name }),
 		ident("current_user", user), ident("current_role", user), ident("user", user), ident("getpgusername", user),
 		ident("session_user", func(ec *ctx) string { return ec.SessionUser }),
 		ident("getdatabaseencoding", func(*ctx) string { return "UTF8" }),

@@ -24,7 +24,7 @@ func textFunction(name string, n int) *expr.Function {
 // inDatabase returns the variant of a function that has the character classes of the database. As in PostgreSQL, the collation of the
 // arguments has no effect.
 func inDatabase(ec *expr.EvalContext, f *expr.Function) *expr.Function {
-	if v, ok := expr.AlphabetVariants[ec.Alphabet]; ok {
+	if v, ok := expr.AlphabetVariants[ec.Database.Alphabet]; ok {
 		return f.In(v)
 	}
 	return f

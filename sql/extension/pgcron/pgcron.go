@@ -121,6 +121,6 @@ func startScheduler(c Caller, ec *expr.EvalContext, _ *expr.Call, args []types.D
 	case j != nil:
 		return args[0], jobs.Change(ec.Ctx, coll, j.ID, func(j *job.Job) error { return j.SetStatus(job.Running) })
 	}
-	id, err := jobs.Create(ec.Ctx, coll, job.Spec{Kind: job.Cron, Description: "scheduled SQL of " + ec.Database, Creator: catalog.RoleRoot, Payload: payloadOf(coll.Path.Database)})
+	id, err := jobs.Create(ec.Ctx, coll, job.Spec{Kind: job.Cron, Description: "scheduled SQL of " + ec.Database.Name, Creator: catalog.RoleRoot, Payload: payloadOf(coll.Path.Database)})
 	return types.NewInt(int64(id)), err
 }

@@ -74,7 +74,7 @@ func (e *Node) RowHost(ctx context.Context, coll *catalog.Collection, t *catalog
 func (w *Worker) actFor(t *catalog.Table, memory types.Memory) {
 	w.ec.Meter.Memory = memory
 	w.coll.Path = catalog.SearchPath{Database: t.Database, Schemas: []string{w.coll.SchemaName(t.Schema), "public"}, Role: t.OwnerID()}
-	w.owner, w.ec.Alphabet = t.OwnerID(), w.coll.CollationByID(catalog.CollationIDDefault).Alphabet()
+	w.owner, w.ec.Database.Alphabet = t.OwnerID(), w.coll.CollationByID(catalog.CollationIDDefault).Alphabet()
 }
 
 // mayExecute implements bind.Authorizer.MayExecute.

@@ -186,3 +186,10 @@ begin;
 insert into at_commit values (7, 'select from late_temporary');
 prepare transaction 'reads a temporary table';
 select name from pg_cursors where name <> '';
+-- A chained transaction does not get the modes of a savepoint that is rolled back.
+begin;
+savepoint s;
+set transaction read only;
+rollback and chain;
+show transaction_read_only;
+rollback;
