@@ -211,6 +211,9 @@ func (ps *portals) currentOf(name string, table *catalog.Table) ([]byte, error) 
 		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor \"%s\" is held from a previous transaction", name)
 	}
 	i := slices.Index(c.tables, table.ID)
+	if coll := ps.state.Catalog(); i < 0 {
+		i = slices.IndexFunc(c.tables, func(id catalog.ID) bool { return coll.IsOrInherits(id, table.ID) || coll.IsOrInherits(table.ID, id) })
+	}
 	switch {
 	case i < 0 && c.locks:
 		return nil, sqlstate.New(sqlstate.InvalidCursorState, "cursor \"%s\" does not have a FOR UPDATE/SHARE reference to table \"%s\"", name, table.Name)

@@ -46,6 +46,8 @@ type ddl struct {
 	// can use. filled is the number of rows that it has inserted, or nil.
 	arguments routine.Arguments
 	filled    *int64
+	// recheck repeats the check that the statement's tables are idle. It may be nil.
+	recheck func() error
 }
 
 func (d *ddl) session() *change.Session {
@@ -137,6 +139,10 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 	d.routines.Forget()
 	d = new(*d)
 	d.arguments, d.filled = args, nil
+	d.recheck = func() error {
+		maps.Copy(used, d.portals.tablesInUse(d.routines.Suspended()))
+		return d.checkIdle(st, used)
+	}
 	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
 		if err := d.srv.cfg.Schema.Execute(d.state.SchemaContext(), d.session(), st); err != nil {
 			return err
@@ -463,7 +469,11 @@ func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
 	d.state.EvalContext(nil)
 	in := d.state.Frame
 	in.Event = e
-	return d.state.Within(in, nil, func() error { return d.routines.FireEvent(f, e) })
+	err := d.state.Within(in, nil, func() error { return d.routines.FireEvent(f, e) })
+	if err == nil && d.recheck != nil && (e.Name == change.CommandStart || e.Name == change.TableRewrite) {
+		return d.recheck() // the trigger runs before the change, and may have opened a cursor
+	}
+	return err
 }
 
 // ActiveSlots is for change.Session.

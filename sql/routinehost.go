@@ -101,22 +101,22 @@ func fieldsOf(columns []session.Column) (fields []types.Field) {
 	return fields
 }
 
-func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) error {
+func (h routineSession) Utility(st *parser.Statement, args routine.Arguments) (int64, error) {
 	if v, ok := st.AST.(*ast.Vacuum); ok && !v.AnalyzeOnly {
-		return sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot be executed from a function")
+		return 0, sqlstate.New(sqlstate.ActiveSQLTransaction, "VACUUM cannot be executed from a function")
 	}
 	if !is(st.AST, inRoutines) {
-		return sqlstate.Unsupported("%s in a function", st.AST.Tag())
+		return 0, sqlstate.Unsupported("%s in a function", st.AST.Tag())
 	}
 	if err := h.requireGatewayFor(st); err != nil {
-		return err
+		return 0, err
 	}
 	if is(st.AST, outlivesRollback) {
 		h.s.state.Effects.Irrevocably()
 	}
 	h.s.executor.ReleaseNumbers()
-	_, err := h.s.utility(routinePortal(st, args))
-	return err
+	tag, err := h.s.utility(routinePortal(st, args))
+	return tag.Count, err
 }
 
 func (h routineSession) Prepared(st *ast.Execute) (*parser.Statement, routine.Arguments, error) {

@@ -31,8 +31,8 @@ func (b *block) prepareTransaction(st *ast.PrepareTransaction) (session.Tag, err
 	switch b.state.Txn.Block {
 	case session.BlockNone, session.BlockImplicit:
 		b.state.Warning(sqlstate.NoActiveSQLTransaction, "there is no transaction in progress")
-		// As in PostgreSQL, the earlier statements of the same Query message are prepared.
-		if b.state.Txn.Block == session.BlockNone || !b.state.Txn.Implicit.OneMessage {
+		// As in PostgreSQL, the earlier statements of the same Query message or pipeline are prepared.
+		if !b.state.Txn.InBlock() {
 			return session.Tag{Name: "ROLLBACK"}, nil
 		}
 	case session.BlockFailed:

@@ -40,8 +40,9 @@ type Session interface {
 
 	// Show runs a statement that describes something, such as SHOW and EXPLAIN. It returns no columns for other statements.
 	Show(st *parser.Statement, args Arguments) (columns []types.Field, rows []types.Row, err error)
-	// Utility runs a statement without a plan. It returns an error if the statement is not allowed in a function.
-	Utility(st *parser.Statement, args Arguments) error
+	// Utility runs a statement without a plan. It returns the count of its command tag, or an error if the statement is not allowed in a
+	// function.
+	Utility(st *parser.Statement, args Arguments) (rows int64, err error)
 	// Prepared returns the prepared statement that an EXECUTE of SQL runs, and the values of its parameters. The caller must close them.
 	Prepared(st *ast.Execute) (*parser.Statement, Arguments, error)
 }

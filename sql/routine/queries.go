@@ -488,7 +488,7 @@ func (x *interpreter) utility(st *parser.Statement, args Arguments) (int64, erro
 	case r != nil:
 		return int64(len(r.ahead)), nil
 	}
-	return 0, x.host.Utility(st, args)
+	return x.host.Utility(st, args)
 }
 
 // Query implements expr.Routines.

@@ -40,6 +40,13 @@ func (r *source) wants(n int64) {
 	}
 }
 
+// wantsForEffects is like wants, but only if the number of computed rows can be observed.
+func (r *source) wantsForEffects(n int64) {
+	if r.cursor != nil && !r.writes() && !r.isPure() {
+		r.cursor.Wants(n)
+	}
+}
+
 // next returns the next row, or nil at the end.
 func (r *source) next() (types.Row, error) {
 	if len(r.ahead) == 0 {
@@ -68,7 +75,9 @@ func (r *source) fetch() (_ types.Row, err error) {
 
 // each calls f for all rows, or only for the first one.
 func (r *source) each(onlyFirst bool, f func(types.Row) error) error {
-	if !onlyFirst {
+	if onlyFirst {
+		r.wantsForEffects(1)
+	} else {
 		r.wants(0)
 	}
 	for {

@@ -173,7 +173,8 @@ func (r *Runner) runUtility(f *catalog.Function, c *expr.Call, s *parser.Stateme
 	if columns, _, err := r.host.Show(s, own); columns != nil || err != nil {
 		return err
 	}
-	return r.host.Utility(s, own)
+	_, err := r.host.Utility(s, own)
+	return err
 }
 
 // notVolatile returns the error for a statement that writes, or may write, if the function is declared STABLE or IMMUTABLE.

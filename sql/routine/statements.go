@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
@@ -454,6 +455,22 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 // setCounts sets FOUND and ROW_COUNT after a statement.
 func (x *interpreter) setCounts(n int64) { x.rowCount, x.found.value = n, types.NewBool(n > 0) }
 
+// noteCount is like setCounts for a statement of SQL. As in PostgreSQL, EXECUTE and utility statements do not change FOUND. CALL and DO do
+// not change ROW_COUNT either.
+func (x *interpreter) noteCount(q *plpgsql.Rows, n int64) {
+	if q.Static == nil {
+		x.rowCount = n
+		return
+	}
+	switch st := q.Static.AST; st.(type) {
+	case *ast.Call, *ast.Do:
+	default:
+		if x.rowCount = n; bind.Handles(st) {
+			x.setCounts(n)
+		}
+	}
+}
+
 // execute runs a statement of SQL, and puts its first row INTO variables.
 func (x *interpreter) execute(st *plpgsql.Execute) error {
 	if st.Into == nil {
@@ -465,10 +482,8 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 			return err
 		}
 		n, err := x.perform(&st.Statement)
-		if err == nil && st.Statement.Dynamic == nil {
-			x.setCounts(n)
-		} else {
-			x.rowCount = n // EXECUTE does not change FOUND
+		if err == nil {
+			x.noteCount(&st.Statement, n)
 		}
 		return err
 	}
@@ -476,51 +491,65 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 		return err
 	}
 	var first types.Row
+	var n int64
 	rows, err := x.open(&st.Statement, func(rows *source) (err error) {
-		if first, err = rows.next(); err != nil {
-			return err
-		}
-		check := plpgsql.Check("")
-		if st.Statement.Dynamic == nil && !st.Into.Strict {
-			check = plpgsql.CheckNamed(x.ec.Session, "too_many_rows")
-		}
-		for more := first != nil && (st.Into.Strict || rows.writes() || check != ""); more; {
-			second, err := rows.next()
-			if err != nil {
-				return err
-			}
-			if second == nil {
-				break
-			}
-			tooMany := sqlstate.New(sqlstate.TooManyRows, "query returned more than one row").
-				WithHint("Make sure the query returns a single row, or use LIMIT 1.")
-			if st.Into.Strict || rows.writes() && rows.cursor.Plan().Kind != plan.KindSelect && st.Statement.Dynamic == nil {
-				return tooMany
-			}
-			if err := check.Report(tooMany, x.host.Notice); err != nil {
-				return err
-			}
-			check, more = "", rows.writes()
-		}
-		return nil
+		first, n, err = x.readFirst(st, rows)
+		return err
 	})
 	if err != nil {
 		return err
 	}
 	defer rows.close()
-	n := int64(0)
-	if first != nil {
-		n = 1
-	}
 	if first == nil && st.Into.Strict {
 		return sqlstate.New(sqlstate.NoDataFound, "query returned no rows")
 	}
-	if st.Statement.Dynamic == nil {
-		x.setCounts(n)
-	} else {
-		x.rowCount = n
-	}
+	x.noteCount(&st.Statement, n)
 	return x.assignRow(st.Into.Targets, first, rows.columns)
+}
+
+// readFirst returns the row for INTO, and ROW_COUNT. It computes as many rows as PostgreSQL does, because they can lock rows or call
+// functions: all for EXECUTE, two if a second row must be reported, and otherwise one. A statement that writes always runs to its end.
+func (x *interpreter) readFirst(st *plpgsql.Execute, rows *source) (first types.Row, n int64, err error) {
+	dynamic, check := st.Statement.Dynamic != nil, plpgsql.Check("")
+	if !dynamic && !st.Into.Strict {
+		check = plpgsql.CheckNamed(x.ec.Session, "too_many_rows")
+	}
+	single := st.Into.Strict || !dynamic && rows.writes() && rows.cursor.Plan().Kind != plan.KindSelect
+	wanted := int64(1)
+	switch {
+	case rows.writes() || dynamic && !single:
+		wanted = 0
+	case single || check != "":
+		wanted = 2
+	}
+	rows.wantsForEffects(wanted)
+	for wanted == 0 || n < wanted {
+		row, err := rows.next()
+		if err != nil {
+			return nil, 0, err
+		}
+		if row == nil {
+			break
+		}
+		if n++; n == 1 {
+			first = row
+		} else if n == 2 && (single || check != "") {
+			tooMany := sqlstate.New(sqlstate.TooManyRows, "query returned more than one row")
+			if !dynamic {
+				tooMany.Hint = "Make sure the query returns a single row, or use LIMIT 1."
+			}
+			if single {
+				return nil, 0, tooMany
+			}
+			if err := check.Report(tooMany, x.host.Notice); err != nil {
+				return nil, 0, err
+			}
+		}
+	}
+	if !dynamic && check == "" {
+		n = min(n, 1)
+	}
+	return first, n, nil
 }
 
 // selectExpression runs SELECT expression INTO like an assignment, without the operators of a query. It returns false for other statements.

@@ -204,8 +204,9 @@ func (s *State) OpenPast(ts hlc.Timestamp, anyReplica bool) error {
 	if s.Txn.Block == BlockNone || s.Txn.Started.IsZero() {
 		s.StartModes()
 	}
-	s.Txn.AsOf, s.Txn.ReadOnly, s.Txn.AnyReplica = ts, true, anyReplica
+	s.Txn.AsOf, s.Txn.AnyReplica = ts, anyReplica
 	t := s.EnsureTxn()
+	s.Txn.ReadOnly = true // last, because a transaction without a block gets the default modes when it opens
 	coll, err := s.PastCatalog(t)
 	if err != nil {
 		return err

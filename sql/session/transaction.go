@@ -274,7 +274,7 @@ func (s *State) ReadOnly() bool {
 	if !s.Txn.hasModes() {
 		readOnly = s.Vars.DefaultReadOnly
 	}
-	return readOnly || s.Txn.Block == BlockNone && (s.Txn.AsOf != 0 || s.InRecovery())
+	return readOnly || s.Txn.AsOf != 0 || s.Txn.Block == BlockNone && s.InRecovery()
 }
 
 // ReadsPast reports whether the current or next transaction has a fixed timestamp. It cannot make even the writes that other

@@ -306,7 +306,7 @@ func (s *Set) store(key string, v *Variable, value string, local, undoable bool)
 	if v == nil && !had && undoable {
 		s.texts.created = append(s.texts.created, key)
 	}
-	if n := len(s.undo); undoable && (n <= s.marked || s.undo[n-1].name != key || s.undo[n-1].local != local) {
+	if undoable && !s.isRecorded(s.undo, key, local) {
 		// As in PostgreSQL, a custom variable exists until the session ends. Undoing its first value leaves it empty.
 		u := undoRecord{name: key, value: old, set: had || v == nil, local: local}
 		s.undo = append(s.undo, u)
@@ -320,6 +320,20 @@ func (s *Set) store(key string, v *Variable, value string, local, undoable bool)
 		old = v.Boot
 	}
 	s.changed(v, old, value)
+}
+
+// recordsSearched limits the search of isRecorded, so that the assignment of many variables does not take quadratic time.
+const recordsSearched = 16
+
+// isRecorded reports whether a further assignment needs no undo record, because the last one of the variable is of the same kind, and no
+// mark follows it.
+func (s *Set) isRecorded(undo []undoRecord, key string, local bool) bool {
+	for i := len(undo) - 1; i >= max(s.marked, len(undo)-recordsSearched); i-- {
+		if undo[i].name == key {
+			return undo[i].local == local
+		}
+	}
+	return false
 }
 
 // put sets the value of a variable.
@@ -373,10 +387,19 @@ func (s *Set) Checkpoint() Checkpoint {
 // Release gives up a checkpoint and all later marks. Without it, a loop that assigns one variable would need an undo record for each round.
 func (s *Set) Release(c Checkpoint) {
 	s.marked = min(s.marked, c.outer)
-	if i := c.Mark; i > s.marked && i < len(s.undo) && s.undo[i].name == s.undo[i-1].name && s.undo[i].local == s.undo[i-1].local {
-		s.hold(-s.undo[i].size())
-		s.undo = slices.Delete(s.undo, i, i+1)
+	if c.Mark >= len(s.undo) {
+		return
 	}
+	kept := s.undo[:c.Mark]
+	for _, u := range s.undo[c.Mark:] {
+		if s.isRecorded(kept, u.name, u.local) {
+			s.hold(-u.size())
+		} else {
+			kept = append(kept, u)
+		}
+	}
+	clear(s.undo[len(kept):])
+	s.undo = kept
 }
 
 // Created counts the custom variables that assignments have created.

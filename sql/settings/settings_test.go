@@ -84,8 +84,10 @@ func TestCheckpoints(t *testing.T) {
 	s := New(func(int64) error { return nil })
 	assign := func(value string) {
 		c := s.Checkpoint()
-		if err := s.Assign("app.user", value, true); err != nil {
-			t.Fatal(err)
+		for _, name := range []string{"app.user", "app.tenant"} {
+			if err := s.Assign(name, value, true); err != nil {
+				t.Fatal(err)
+			}
 		}
 		s.Release(c)
 	}
@@ -94,7 +96,7 @@ func TestCheckpoints(t *testing.T) {
 	for range 100 {
 		assign("bob")
 	}
-	if len(s.undo) != 2 {
+	if len(s.undo) != 4 {
 		t.Errorf("there are %d undo records", len(s.undo))
 	}
 	s.RollbackTo(mark)

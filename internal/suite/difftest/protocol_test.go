@@ -513,3 +513,19 @@ func (p *peer) disconnect(last []message, partial []byte) {
 	p.look()
 	p.observe("begin; lock table t; commit") // it waits, because the collection of statistics may be reading t
 }
+
+// TestPrepareEndsPipeline prepares the earlier statements of a pipeline without BEGIN.
+func TestPrepareEndsPipeline(t *testing.T) {
+	p := newPair(t, "pipeline")
+	var pipeline []pgproto3.FrontendMessage
+	for _, text := range []string{"delete from t", "prepare transaction 'pipeline'"} {
+		pipeline = append(pipeline, &pgproto3.Parse{Query: text}, &pgproto3.Bind{}, &pgproto3.Execute{})
+	}
+	steps := []protocolStep{
+		send(append(pipeline, &pgproto3.Sync{})...),
+		send(&pgproto3.Query{String: "rollback prepared 'pipeline'"}),
+		send(&pgproto3.Query{String: "select count(*) from t"}),
+	}
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("pipeline")), newPeer(t, p.spanlite, shared.spanlite("pipeline"))
+	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
+}

@@ -221,3 +221,22 @@ func TestStalenessNeedsPermission(t *testing.T) {
 		require.NotZero(t, accepted("1min"))
 	})
 }
+
+// TestFunctionsOfPastQuery checks that the functions of a lone query with AS OF SYSTEM TIME cannot write, and cannot choose another time.
+func TestFunctionsOfPastQuery(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
+		exec(t, s, `CREATE TABLE t (v int); CREATE SEQUENCE numbers;
+			CREATE FUNCTION run(command text) RETURNS text LANGUAGE plpgsql AS 'DECLARE x text; BEGIN EXECUTE command INTO x; RETURN x; END';
+			CREATE FUNCTION inlined() RETURNS text LANGUAGE sql AS $$SELECT run('SELECT count(*) FROM t') AS OF SYSTEM TIME '-1s'$$`)
+		time.Sleep(2 * time.Second)
+		past := func(command string) string { return "SELECT run($$" + command + "$$) AS OF SYSTEM TIME '-1s'" }
+		for _, command := range []string{"SELECT lo_create(0)", "SELECT nextval('numbers')", "SELECT setval('numbers', 7)", "INSERT INTO t VALUES (1) RETURNING v"} {
+			_, err := s.Exec(t.Context(), past(command))
+			require.Equal(t, "25006", SQLState(err), "%s: %v", command, err)
+		}
+		require.Equal(t, [][]string{{"on"}}, exec(t, s, past("SHOW transaction_read_only")))
+		_, err := s.Exec(t.Context(), "SELECT inlined()")
+		require.Equal(t, "0A000", SQLState(err), err)
+	})
+}

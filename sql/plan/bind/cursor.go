@@ -100,10 +100,10 @@ func (b *binder) currentOf(e *ast.CurrentOf) (expr.Expr, error) {
 		return b.pc.Registry.Compare(b.s, "=", b.md.Ref(b.hidden(rel, ord)), row)
 	}
 	x, err := is(plan.CtidOrd, "spanlite_current_of")
-	if err != nil || !rel.Divided() {
+	if t := rel.Table; err != nil || t.Parent == 0 && len(t.InheritsFrom) == 0 && len(t.ChildrenOf()) == 0 {
 		return x, err
 	}
-	// Rows of different tables may have the same ctid.
+	// The cursor's row may be in a parent or a child, and rows of different tables may have the same ctid.
 	part, err := is(plan.TableOIDOrd, "spanlite_current_partition")
 	return expr.Conjunction([]expr.Expr{x, part}), err
 }

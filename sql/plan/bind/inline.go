@@ -47,7 +47,7 @@ func (x inliner) body() *ast.Select {
 		return nil // the inlined body would hide that the call may write (callMayWrite)
 	}
 	if st, err := b.pc.Trees().Body(b.ctx, f); err == nil && len(st) == 1 {
-		if q, ok := st[0].(*ast.Select); ok && q.Into == nil {
+		if q, ok := st[0].(*ast.Select); ok && q.Into == nil && q.AsOf == nil {
 			return q
 		}
 	}

@@ -156,3 +156,10 @@ set event_triggers = off;
 create table refused ();
 reset event_triggers;
 drop event trigger refuse_all;
+-- A cursor that a trigger opens before the command protects its table.
+create table watched (v int);
+create function open_watched() returns event_trigger language plpgsql as $$ begin execute 'declare watching cursor with hold for table watched'; end $$;
+create event trigger opens on ddl_command_start when tag in ('ALTER TABLE', 'DROP TABLE') execute function open_watched();
+alter table watched alter v type bigint;
+drop table watched;
+drop event trigger opens;

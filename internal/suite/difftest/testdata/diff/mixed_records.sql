@@ -79,11 +79,11 @@ create function returns_void_set() returns setof void language plpgsql as 'begin
 select count(*) from (select returns_void_set()) s;
 
 -- A variable that is no cursor is used as one.
-create function uses_as_cursor(statement text) returns text language plpgsql as $f$
+create function uses_as_cursor(statement text) returns text language plpgsql as $$
 begin
-  execute format('do $$ declare n int := 1; begin %s; end $$', statement);
+  execute format('do %L', 'declare n int := 1; begin ' || statement || '; end');
   return 'accepted';
 exception when others then
   return sqlstate;
-end $f$;
+end $$;
 select uses_as_cursor(s) from unnest(array['close n', 'fetch n into n', 'move n', 'open n for select 1']) s;
