@@ -69,12 +69,12 @@ func (b *block) prepareAs(gid string) error {
 	case b.srv.maxPrepared() == 0:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "prepared transactions are disabled").
 			WithHint("Set max_prepared_transactions to a nonzero value.")
-	case b.notifications.Pending():
-		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	case b.portals.holdsCursor():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
 	case b.state.Txn.Catalog.UsesTemporary(), t.WroteTemporary():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has operated on temporary objects")
+	case b.notifications.Pending():
+		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	case b.advisory.HeldTwice():
 		return sqlstate.New(sqlstate.FeatureNotSupported, "cannot PREPARE while holding both session-level and transaction-level locks on the same object")
 	case b.state.Args.BeforeCommit != nil:

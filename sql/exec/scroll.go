@@ -6,13 +6,12 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// Scroll gives access to the rows of a query by position. It reads only as many rows as needed.
+// Scroll gives access to the rows of a query by position. It reads only as many rows as needed. An error may lose rows, so the
+// caller must not read after one.
 type Scroll struct {
 	cursor *Cursor
 	rows   *run.RowStore
 	done   bool
-	// err is set once rows could not be stored. The query cannot return them again, so no further rows may be read.
-	err error
 }
 
 // NewScroll returns a Scroll of the remaining rows of an execution. It takes ownership of c. If c is nil, the Scroll is empty.
@@ -56,9 +55,6 @@ func (s *Scroll) Len() int { return s.rows.Len() }
 func (s *Scroll) Complete() bool { return s.done }
 
 func (s *Scroll) read() error {
-	if s.err != nil {
-		return s.err
-	}
 	b, err := s.cursor.Next()
 	if err != nil {
 		return err
@@ -68,8 +64,7 @@ func (s *Scroll) read() error {
 		s.cursor.Close()
 		return nil
 	}
-	s.err = s.rows.Add(b)
-	return s.err
+	return s.rows.Add(b)
 }
 
 // Close releases memory and files.

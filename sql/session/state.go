@@ -139,8 +139,8 @@ type State struct {
 
 // Effects counts the calls whose effects a rollback does not undo. They limit what the server may repeat after a conflict.
 type Effects struct {
-	// Lasting counts the calls that have acquired or released session-level advisory locks, or have used replication slots or the cursors
-	// of earlier transactions, or have changed prepared statements, or have called setval.
+	// Lasting counts the calls that have changed session-level advisory locks, replication slots, cursors of earlier transactions or
+	// prepared statements, and those of setval.
 	Lasting int
 	// Irrevocable counts those of them that nothing can undo. These are all except the acquisitions.
 	Irrevocable int

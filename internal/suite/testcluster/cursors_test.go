@@ -51,7 +51,7 @@ func TestHeldCursorForgetsSavepoints(t *testing.T) {
 	})
 }
 
-// TestCursorFailsAfterLosingRows catches the error of a cursor that cannot store its rows. Later fetches must not skip these rows.
+// TestCursorFailsAfterLosingRows catches the error of a cursor that cannot store its rows. The next fetch must fail, and not skip these rows.
 func TestCursorFailsAfterLosingRows(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
@@ -59,7 +59,7 @@ func TestCursorFailsAfterLosingRows(t *testing.T) {
 		_, err := s.Exec(t.Context(), `DO $$
 			DECLARE
 				c CURSOR FOR SELECT g, repeat('x', 200) || g FROM generate_series(1, 9000) g WHERE g % 3 <> 0;
-				r record; n int := 0; errors int := 0;
+				r record; n int := 0;
 			BEGIN
 				OPEN c;
 				LOOP
@@ -68,13 +68,12 @@ func TestCursorFailsAfterLosingRows(t *testing.T) {
 						EXIT WHEN NOT FOUND;
 						n := n + 1;
 					EXCEPTION WHEN configuration_limit_exceeded THEN
-						errors := errors + 1;
-						IF errors = 100 THEN RAISE; END IF;
+						RAISE NOTICE 'the cursor has lost rows';
 					END;
 				END LOOP;
 				RAISE 'the cursor has ended after % of 6000 rows', n;
 			END$$`)
-		require.Equal(t, "53400", SQLState(err), "%v", err)
+		require.Equal(t, "55000", SQLState(err), "%v", err)
 	})
 }
 
