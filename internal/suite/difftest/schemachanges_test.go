@@ -191,7 +191,7 @@ var statementFaults = []struct {
 	// For a new type, it adds the NOT NULL constraints again. A child's valid one then conflicts with the new copy of the parent's invalid one.
 	{regexp.MustCompile(`^55000 @0 incompatible NOT VALID constraint`), `alter \w+ type`},
 	// With a new type and a new expression in one statement, it looks up a constraint that it has already dropped for the rebuild.
-	{regexp.MustCompile(`^XX000 @0 cache lookup failed for constraint`), `type .* set expression|set expression .* type`},
+	{regexp.MustCompile(`^XX000 @0 cache lookup failed for (constraint|index)`), `type .* set expression|set expression .* type`},
 }
 
 // postgresFails reports whether PostgreSQL has refused a statement only through a fault of its own.
