@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
@@ -91,7 +92,7 @@ func (s *State) CoverSnapshot(p *plan.Physical) error {
 // awaitLeaseAndLimit is like AwaitLease. If the node did not know the time when it took the active snapshot, it first gives the snapshot an
 // uncertainty limit. A read could otherwise move the snapshot past any later commit, such as a REVOKE and the rows that follow it.
 func (s *State) awaitLeaseAndLimit() error {
-	if t := s.Txn.KV; t != nil && t.Meta().UncertaintyLimit == hlc.Max {
+	if t := s.Txn.KV; t != nil && t.Meta().UncertaintyLimit == hlc.Max && !invariant.Mutated(invariant.WholeLease) { // the wait would hide that mutation
 		if err := t.Settle(s.Ctx, txn.ForOrder); err != nil {
 			return err
 		}
