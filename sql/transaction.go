@@ -177,8 +177,9 @@ func (b *block) commit() error {
 	return nil
 }
 
-// finishUserCode runs the deferred triggers and checks, and reads the cursors WITH HOLD to their end. Each of these can call functions that
-// create more of both, so it repeats until nothing is left. No code of users may run in the transaction afterwards.
+// finishUserCode runs the deferred triggers and checks, and reads the cursors WITH HOLD to their end. A trigger can declare such a cursor, and
+// the query of a cursor can queue a trigger. So finishUserCode repeats both steps until neither has work. The transaction must not call
+// user-defined functions afterwards.
 func (b *block) finishUserCode() error {
 	for {
 		if err := b.checkDeferred(); err != nil {
@@ -504,7 +505,7 @@ func (b *block) setTransaction(st *ast.SetTransaction) error {
 	return nil
 }
 
-// prepareCommit runs the checks that are only possible at the end of a transaction, after all code of users.
+// prepareCommit runs the checks that are only possible at the end of a transaction. The deferred triggers must have run.
 func (b *block) prepareCommit() (err error) {
 	defer guard.Values(&err)
 	if err := b.state.Node.Refused(); err != nil {

@@ -224,10 +224,7 @@ func TestPipelineWithCloseIsNotRepeated(t *testing.T) {
 	pipeline.SendDeallocate("p")
 	pipeline.SendQueryParams("UPDATE t SET v = v + 10", nil, nil, nil, nil)
 	require.NoError(t, pipeline.Sync())
-	require.Eventually(t, func() bool {
-		waits, err := a.Query(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted")
-		return err == nil && waits[0] == "[1]"
-	}, 20*time.Second, time.Millisecond)
+	sqlclient.AwaitBlocked(t, ctx, a, b)
 	a.Must(ctx, "COMMIT")
 	require.Equal(t, "40001", sqlclient.Code(pipeline.Close()))
 }
