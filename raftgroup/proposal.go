@@ -96,6 +96,10 @@ func (g *Group) Propose(ctx context.Context, p *Proposal) error {
 	if err == nil {
 		g.h.throttle.proposals.note(time.Since(began))
 	}
+	if invariant.Mutated(invariant.EarlyAck) {
+		// A caller may repeat its command until it sees the effect. In virtual time, the command would never be applied meanwhile.
+		time.Sleep(100 * time.Microsecond)
+	}
 	return err
 }
 
