@@ -69,25 +69,34 @@ type cursor struct {
 // cursorTime orders the events of a session's cursors, so that a statement that starts over can undo its own.
 type cursorTime uint64
 
-// never is later than all events.
-const never = ^cursorTime(0)
+// cursorMark is the state of a session's cursors before a statement.
+type cursorMark struct {
+	time cursorTime
+	open int
+}
+
+func (ps *portals) mark() cursorMark { return cursorMark{ps.now, ps.cursors} }
 
 func (ps *portals) tick() cursorTime {
 	ps.now++
 	return ps.now
 }
 
-// movedSince reports whether a cursor that was already open at t has moved since then, or the running statement has closed it.
-func (ps *portals) movedSince(t cursorTime) (moved bool) {
-	moved = ps.oldestClosed <= t
-	ps.each(func(p *portal) { moved = moved || p.cursor != nil && p.cursor.opened <= t && p.cursor.fetched > t })
-	return moved
+// changedSince reports whether a cursor that was open at m has moved or closed since then.
+func (ps *portals) changedSince(m cursorMark) bool {
+	unchanged := 0
+	ps.each(func(p *portal) {
+		if p.cursor != nil && max(p.cursor.opened, p.cursor.fetched) <= m.time {
+			unchanged++
+		}
+	})
+	return unchanged < m.open
 }
 
-// closeSince closes the cursors that were opened after t.
-func (ps *portals) closeSince(t cursorTime) {
+// closeSince closes the cursors that were opened after m.
+func (ps *portals) closeSince(m cursorMark) {
 	ps.each(func(p *portal) {
-		if p.cursor != nil && p.cursor.opened > t {
+		if p.cursor != nil && p.cursor.opened > m.time {
 			ps.close(p)
 		}
 	})
@@ -97,6 +106,7 @@ func (ps *portals) closeSince(t cursorTime) {
 func (ps *portals) newCursor(run *exec.Cursor, mem *memory.Account) *cursor {
 	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), opener: ps.state.Frame, portals: ps}
 	c.opened = ps.tick()
+	ps.cursors++
 	return c
 }
 
@@ -118,7 +128,7 @@ func (c *cursor) noteChange() {
 
 func (c *cursor) close() {
 	c.noteChange()
-	c.portals.oldestClosed = min(c.portals.oldestClosed, c.opened)
+	c.portals.cursors--
 	if c.mark != nil {
 		c.mark.Close()
 	}
@@ -151,7 +161,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 		}
 	}
 	if _, exists := ps.named[st.Name]; exists {
-		return sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already exists", st.Name)
+		return errDuplicateCursor(st.Name)
 	}
 	c, err := ps.executor.Enter(st, func(bool) (*query.Plan, error) { return ps.planner.BindWith(st.Query, p.arguments(), true) })
 	if err != nil {
@@ -172,8 +182,7 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 		cur.noScroll = !*st.Scroll
 	}
 	cur.allowCurrentOf(c.Plan, len(st.Query.Locking) > 0)
-	ps.named[st.Name] = &portal{name: st.Name, open: true, text: p.text, columns: c.Columns, cursor: cur, savepoints: len(ps.state.Txn.Savepoints)}
-	return nil
+	return ps.add(&portal{name: st.Name, text: p.text, columns: c.Columns, cursor: cur})
 }
 
 // becomeCursor converts a portal created by a Bind message to a cursor, so that FETCH and MOVE can continue where Execute
@@ -260,21 +269,15 @@ func updatesOrDeletes(q *plan.PCTE) bool {
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.
 func (ps *portals) cursorNamed(name string) (*portal, error) {
 	p := ps.named[name]
-	if p != nil && p.failed {
-		return nil, errCannotRun(p)
-	}
-	if p != nil && p.cursor == nil && p.columns != nil && p.compiled != nil {
-		if err := ps.becomeCursor(p); err != nil {
-			return nil, err
-		}
-	}
-	if p == nil {
+	switch {
+	case p == nil:
 		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
-	}
-	if p.cursor == nil {
+	case p.cursor != nil:
+		return p, nil
+	case p.failed || p.columns == nil || p.compiled == nil:
 		return nil, errCannotRun(p)
 	}
-	return p, nil
+	return p, ps.becomeCursor(p)
 }
 
 // fetch executes FETCH and MOVE.

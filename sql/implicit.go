@@ -77,6 +77,9 @@ func (s *Session) conclude(x execution, send func() error) error {
 	if err := s.state.Txn.KV.CheckSnapshot(s.state.Ctx); err != nil {
 		return err
 	}
+	if err := s.retrier.forcedConflict(); err != nil {
+		return err
+	}
 	if !x.endsTransaction(&s.state.Txn) {
 		if t := s.state.Txn.KV; t != nil {
 			t.FixSnapshot()

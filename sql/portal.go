@@ -38,8 +38,8 @@ type portals struct {
 	unstarted map[*portal]struct{}
 	// now advances whenever a cursor is opened or moved.
 	now cursorTime
-	// oldestClosed is the earliest time of opening among the cursors that the running statement has closed.
-	oldestClosed cursorTime
+	// cursors is the number of open cursors.
+	cursors int
 	// Most clients use only the unnamed portal. It is reused, and is not in the map.
 	unnamed portal
 }
@@ -118,7 +118,7 @@ func (s *Session) bind(ps *preparedStatement, portalName []byte, paramFormats []
 		s.portals.close(p)
 	} else {
 		if _, exists := s.portals.named[string(portalName)]; exists {
-			return sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already exists", portalName)
+			return errDuplicateCursor(string(portalName))
 		}
 		if err := sqlstate.CheckUTF8(portalName); err != nil {
 			return err
@@ -142,10 +142,26 @@ func (ps *portals) keepUnbound(p *portal, err error) {
 	default:
 		p.stmt, p.columns = nil, nil
 	}
-	p.compiled, p.open, p.savepoints = nil, true, len(ps.state.Txn.Savepoints)
+	p.compiled = nil
+	_ = ps.add(p) // the client gets the error of the Bind
+}
+
+// add opens a portal. If its name is taken, add frees the portal's resources and returns an error. This can happen even after a check of the
+// name, because planning and parameters can call functions that open cursors. The end of a transaction must find all its portals.
+func (ps *portals) add(p *portal) error {
+	if ps.named[p.name] != nil {
+		ps.free(p)
+		return errDuplicateCursor(p.name)
+	}
+	p.open, p.savepoints = true, len(ps.state.Txn.Savepoints)
 	if p.name != "" {
 		ps.named[p.name] = p
 	}
+	return nil
+}
+
+func errDuplicateCursor(name string) error {
+	return sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already exists", name)
 }
 
 // bindPortal opens p with a statement and its parameters.
@@ -187,13 +203,11 @@ func (s *Session) bindPortal(p *portal, ps *preparedStatement, paramFormats []in
 		}
 		p.compiled = c
 	}
-	p.open = true
-	p.savepoints = len(s.state.Txn.Savepoints)
-	if p.name != "" {
-		s.portals.named[p.name] = p
-		if denied == nil {
-			s.portals.unstarted[p] = struct{}{}
-		}
+	if err := s.portals.add(p); err != nil {
+		return err
+	}
+	if p.name != "" && denied == nil {
+		s.portals.unstarted[p] = struct{}{}
 	}
 	return nil
 }
@@ -366,16 +380,21 @@ func (ps *portals) close(p *portal) {
 		return
 	}
 	p.open = false
-	if p.heldBytes > 0 {
-		ps.state.Memory.Retained.Shrink(p.heldBytes)
-		p.heldBytes = 0
-	}
-	p.release()
+	ps.free(p)
 	p.failed, p.startErr = false, nil
 	if p.name != "" {
 		delete(ps.named, p.name)
 		delete(ps.unstarted, p)
 	}
+}
+
+// free releases the parameters and the execution of a portal.
+func (ps *portals) free(p *portal) {
+	if p.heldBytes > 0 {
+		ps.state.Memory.Retained.Shrink(p.heldBytes)
+		p.heldBytes = 0
+	}
+	p.release()
 }
 
 // release ends the execution of a portal and frees its rows.

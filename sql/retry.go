@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/exec/write"
+	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
 	"github.com/spanlite/spanlite/sql/query"
@@ -38,6 +39,9 @@ type retrier struct {
 	notifications *notify.Session
 	block         *block
 	pipeline      pipeline
+	// depth is the number of running statements. All but the first belong to functions.
+	depth  int
+	forced forcedRetry
 }
 
 // retryPolicy says how a statement may be repeated.
@@ -63,6 +67,9 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 	restarted := false
 	for attempt := 0; ; attempt++ {
 		before := r.begin(policy.undoes)
+		if attempt == 0 && r.state.Vars.ForceRetries {
+			r.armForced(policy, &before)
+		}
 		err := r.attempt(run, restarted, policy.nested)
 		if err == nil || attempt == query.RetriesMax {
 			r.finish(&before)
@@ -89,6 +96,13 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 
 // attempt calls run, and describes the attempt to the session meanwhile. A nested statement is a part of its caller's attempt.
 func (r *retrier) attempt(run func(restarted bool) error, restarted, nested bool) error {
+	r.depth++
+	defer func() {
+		if r.forced.depth == r.depth {
+			r.forced = forcedRetry{}
+		}
+		r.depth--
+	}()
 	if !nested {
 		a := &r.state.Txn.Attempt
 		*a = session.Attempt{Catalog: r.state.Node.Catalog.Snapshot(), HasCursors: r.block.portals.hasCursors()}
@@ -119,11 +133,9 @@ type beginning struct {
 	advisory advisory.Mark
 	writes   int
 	files    largeobject.Time
-	cursors  cursorTime
+	cursors  cursorMark
 	settings settings.Checkpoint
 	traces   traces
-	// oldestClosed is portals.oldestClosed of the calling statement.
-	oldestClosed cursorTime
 	// savepoint undoes the writes of the statement, if undoes is true. Otherwise only a statement without writes can start over.
 	savepoint subtransaction
 	undoes    bool
@@ -136,23 +148,28 @@ type traces struct {
 	currvals query.CurrvalCheckpoint
 	// customs is settings.Set.Created.
 	customs int
+	seed    expr.Seed
+}
+
+// tracesAt returns the present traces, with a checkpoint of currval.
+func (r *retrier) tracesAt(currvals query.CurrvalCheckpoint) traces {
+	return traces{currvals, r.state.Vars.Created(), *r.state.Eval.Seed}
 }
 
 // removeTraces restores such state. The caller has rolled back the settings.
 func (r *retrier) removeTraces(t traces) {
 	r.block.executor.Currvals().RollbackTo(t.currvals)
 	r.state.Vars.ForgetCreated(t.customs)
+	*r.state.Eval.Seed = t.seed
 }
 
 func (r *retrier) begin(undoes bool) beginning {
 	s, t := r.state, r.state.Txn.KV
 	b := beginning{
 		output: s.Client.Mark(), notices: r.notifications.Mark(), advisory: r.advisory.Mark(), writes: t.Writes(), files: r.files.Now(),
-		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside, cursors: r.block.portals.now,
-		settings: s.Vars.Checkpoint(), traces: traces{r.block.executor.Currvals().Checkpoint(), s.Vars.Created()},
-		oldestClosed: r.block.portals.oldestClosed,
+		undoes: undoes && t != nil && t.Isolation() == kv.ReadCommitted, ended: s.EndedInside, cursors: r.block.portals.mark(),
+		settings: s.Vars.Checkpoint(), traces: r.tracesAt(r.block.executor.Currvals().Checkpoint()),
 	}
-	r.block.portals.oldestClosed = never
 	if b.undoes {
 		b.savepoint = r.block.beginSubtransaction()
 	}
@@ -170,10 +187,9 @@ func (r *retrier) finish(b *beginning) {
 func (r *retrier) release(b *beginning) {
 	r.state.Vars.Release(b.settings)
 	r.block.executor.Currvals().Release(b.traces.currvals)
-	r.block.portals.oldestClosed = min(r.block.portals.oldestClosed, b.oldestClosed)
 }
 
-// rewind removes the answers and the session-level advisory locks of the statement, and restores the settings, the role and currval. It
+// rewind removes the answers and the session-level advisory locks of the statement, and restores the settings, the role and the traces. It
 // returns false if this is impossible.
 func (r *retrier) rewind(b *beginning) bool {
 	s := r.state
@@ -194,7 +210,7 @@ func (r *retrier) mayStartOver(b *beginning, err error) bool {
 	helps := txn.NeedsNewSnapshot(err) || errors.Is(err, write.ErrPartitionChanged)
 	return helps && s.Ctx.Cause() == nil && s.EndedInside == b.ended && s.Txn.AsOf == 0 &&
 		t != nil && t.Open() && t.Isolation() == kv.ReadCommitted && (b.undoes || t.Writes() == b.writes) &&
-		!r.files.MovedSince(b.files) && !r.block.portals.movedSince(b.cursors)
+		!r.files.MovedSince(b.files) && !r.block.portals.changedSince(b.cursors)
 }
 
 // startOver undoes the effects of a statement within its transaction.
@@ -282,7 +298,7 @@ type repetition struct {
 // beginTransaction records the state before an attempt at a transaction.
 func (r *retrier) beginTransaction(t *repetition) {
 	t.mark, t.lasting = r.state.Client.Mark(), r.state.Effects.Lasting
-	t.traces = traces{r.block.executor.Currvals().BeginTransaction(), r.state.Vars.Created()}
+	t.traces = r.tracesAt(r.block.executor.Currvals().BeginTransaction())
 }
 
 // repeatsMax is the maximum number of repetitions of a transaction. Retries of its first statement alone are not counted.

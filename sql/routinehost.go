@@ -198,6 +198,8 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 	return err
 }
 
+func (h routineTransaction) ForcedConflict() error { return h.retrier.forcedConflict() }
+
 // errOutdated ends the attempts at a function's query, because its plan is too old for another snapshot.
 var errOutdated = errors.New("sql: the plan of the query is outdated")
 
@@ -250,16 +252,15 @@ type routineCursors struct{ *portals }
 
 func (h routineCursors) CursorExists(name string) bool { return h.named[name] != nil }
 
-func (h routineCursors) OpenCursor(n *routine.NewCursor) routine.Cursor {
+func (h routineCursors) OpenCursor(n *routine.NewCursor) (routine.Cursor, error) {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)
 	cur.allowCurrentOf(c.Plan, n.Locks)
 	cur.noScroll, cur.looped = n.NoScroll, n.Loop
 	if c.Plan.Writes() || c.Plan.Ruled {
 		cur.unstarted = c
 	}
-	p := &portal{name: n.Name, open: true, text: n.Text, columns: c.Columns, cursor: cur, savepoints: len(h.state.Txn.Savepoints)}
-	h.named[n.Name] = p
-	return routineCursor{h.portals, p}
+	p := &portal{name: n.Name, text: n.Text, columns: c.Columns, cursor: cur}
+	return routineCursor{h.portals, p}, h.add(p)
 }
 
 func (h routineCursors) Cursor(name string) (routine.Cursor, error) {

@@ -179,6 +179,7 @@ type scope struct {
 	s        *Session
 	routines routine.Runner
 	portals  map[string]*portal
+	cursors  int
 	advisory advisory.Grants
 	files    largeobject.Files
 }
@@ -192,6 +193,7 @@ func (o *scope) Swap() {
 	s := o.s
 	*s.routines, o.routines = o.routines, *s.routines
 	s.portals.named, o.portals = o.portals, s.portals.named
+	s.portals.cursors, o.cursors = o.cursors, s.portals.cursors
 	s.advisory.Txn, o.advisory = o.advisory, s.advisory.Txn
 	*s.files, o.files = o.files, *s.files
 }

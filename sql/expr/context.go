@@ -78,11 +78,11 @@ type Database struct {
 	Alphabet regex.Alphabet
 }
 
-// Seed is the generator that setseed has chosen.
-type Seed struct {
-	// Random returns 64 random bits. It is nil until setseed sets it.
-	Random func() uint64
-}
+// Seed is the state of the generator that setseed has chosen. It is zero until then.
+type Seed [2]uint64
+
+// IsSet reports whether setseed has chosen the generator.
+func (s *Seed) IsSet() bool { return s != nil && *s != Seed{} }
 
 // Session reads and writes session settings.
 type Session interface {

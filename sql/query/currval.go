@@ -76,6 +76,9 @@ func (c *Currvals) Checkpoint() CurrvalCheckpoint {
 	return at
 }
 
+// ChangedSince reports whether a value has been set since a checkpoint.
+func (c *Currvals) ChangedSince(at CurrvalCheckpoint) bool { return len(c.undo) > at.undo }
+
 // RollbackTo restores the state of a checkpoint, which stays valid.
 func (c *Currvals) RollbackTo(at CurrvalCheckpoint) {
 	from := min(at.undo, len(c.undo))

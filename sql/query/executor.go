@@ -460,8 +460,10 @@ func (ex *Executor) EvalArguments(list []ast.Expr, ts []*types.T, keep bool) (ar
 		return args, nil
 	}
 	q := &ast.SelectCore{Pos: ast.NoPos}
+	casts := make([]*ast.Cast, len(list))
 	for i, a := range list {
-		q.Targets = append(q.Targets, &ast.Target{Pos: ast.NoPos, Expr: &ast.Cast{Pos: ast.NoPos, X: a, Type: typeNameOf(ts[i])}})
+		casts[i] = &ast.Cast{Pos: ast.NoPos, X: a, Type: typeNameOf(ts[i])}
+		q.Targets = append(q.Targets, &ast.Target{Pos: ast.NoPos, Expr: casts[i]})
 	}
 	t := ex.state.EnsureTxn()
 	ex.state.SetPath(ex.state.Txn.Catalog)
@@ -473,8 +475,10 @@ func (ex *Executor) EvalArguments(list []ast.Expr, ts []*types.T, keep bool) (ar
 		mark = t.Mark()
 		defer mark.Close()
 	}
-	calls := ex.state.Txn.Calls
-	c, err := ex.planner.BindAndOptimize(&ast.Select{Pos: ast.NoPos, Body: q}, nil)
+	calls, coll := ex.state.Txn.Calls, ex.state.Catalog()
+	pc := ex.planner.Context(coll, nil)
+	pc.ImplicitCasts, pc.Arguments = true, casts
+	c, err := ex.planner.Optimize(coll, pc, &ast.Select{Pos: ast.NoPos, Body: q})
 	if err != nil {
 		return args, err
 	}

@@ -195,7 +195,7 @@ func (a *agent) end(t *txn.Txn) {
 	s.Vars.EndTxn(false)
 	s.Txn.Changes.Reset()
 	s.ResetTxn()
-	s.Eval.Seed.Random, s.Eval.Params, a.Executor.Watch, s.MayEndTransaction, a.work = nil, nil, nil, false, work{}
+	*s.Eval.Seed, s.Eval.Params, a.Executor.Watch, s.MayEndTransaction, a.work = expr.Seed{}, nil, nil, false, work{}
 	s.Memory.Syntax.Close()
 	s.Memory.Forget()
 	s.Ctx.Finish()
@@ -341,7 +341,7 @@ func (a *agent) checkEffects() error {
 	if n := len(a.reply.notifications); n > 0 && (a.grow(s.Txn.HeldBytes) != nil || a.req.part.returns != statementResult) {
 		return s.RequireGateway()
 	}
-	if a.CloseCursors() || s.Eval.Seed.Random != nil || modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
+	if a.CloseCursors() || s.Eval.Seed.IsSet() || modesOf(s) != a.req.modes || s.Vars.HasLastingChanges() || !bytes.Equal(s.Vars.Encoded(), a.req.settings) {
 		return s.RequireGateway()
 	}
 	if s.Txn.Deferred.Pending() {

@@ -2,6 +2,7 @@ package routine
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -79,22 +80,29 @@ func (x *interpreter) outputTargets(q *plpgsql.SQL, call *plan.PFunc) ([]plpgsql
 				arg = named.Value
 			}
 		}
-		ref, ok := arg.(*ast.ColumnRef)
-		if ok {
-			_, err := x.variable(ref.Parts[0])
-			ok = err == nil
-		}
+		t, ok := x.targetOf(arg)
 		if !ok {
 			if p.Name == "" {
 				return nil, sqlstate.New(sqlstate.SyntaxError, "procedure parameter %d is an output parameter but corresponding argument is not writable", i+1)
 			}
 			return nil, sqlstate.New(sqlstate.SyntaxError, "procedure parameter \"%s\" is an output parameter but corresponding argument is not writable", p.Name)
 		}
-		t := plpgsql.Target{Variable: ref.Parts[0]}
-		for _, field := range ref.Parts[1:] {
-			t.Path = append(t.Path, plpgsql.Step{Field: field})
-		}
 		out = append(out, t)
 	}
 	return out, nil
+}
+
+// targetOf returns the variable, or the field of one, that an argument names.
+func (x *interpreter) targetOf(arg ast.Expr) (t plpgsql.Target, ok bool) {
+	switch arg := arg.(type) {
+	case *ast.Param:
+		return plpgsql.Target{Variable: "$" + strconv.Itoa(int(arg.Number))}, true
+	case *ast.ColumnRef:
+		t.Variable = arg.Parts[0]
+		for _, field := range arg.Parts[1:] {
+			t.Path = append(t.Path, plpgsql.Step{Field: field})
+		}
+		return t, x.named(arg.Parts[:1]) != nil || x.named(arg.Parts[:min(2, len(arg.Parts))]) != nil
+	}
+	return t, false
 }

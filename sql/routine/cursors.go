@@ -23,14 +23,8 @@ type boundCursor struct {
 
 // openCursor executes OPEN. If the variable contains no name, it gets the name of the cursor. loop is true for a FOR loop.
 func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, args []plpgsql.Argument, loop bool) (Cursor, error) {
-	name := fmt.Sprintf("<unnamed portal %d>", x.unnamedCursors+1)
-	if v.value.IsNull() {
-		x.unnamedCursors++
-	} else {
-		name = v.value.Str()
-		if x.host.CursorExists(name) {
-			return nil, sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already in use", name)
-		}
+	if !v.value.IsNull() && x.host.CursorExists(v.value.Str()) {
+		return nil, sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already in use", v.value.Str())
 	}
 	if v.bound != nil {
 		scope, err := x.cursorScope(v.bound, args)
@@ -48,7 +42,7 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 		return nil, err
 	}
 	if p.Physical().Result == nil {
-		return nil, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", st.AST.Tag())
+		return nil, errNoCursor(st.AST)
 	}
 	rows, err := x.start(p, st.AST, params, func(rows *source) error { return rows.cursor.Suspend() })
 	if err != nil {
@@ -56,14 +50,29 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 	}
 	query, isSelect := st.AST.(*ast.Select)
 	locks := isSelect && len(query.Locking) > 0
-	c := x.host.OpenCursor(&NewCursor{
-		Name: name, Text: st.Text, Plan: p, Rows: rows.cursor, Mem: rows.mem,
+	c, err := x.host.OpenCursor(&NewCursor{
+		Name: x.cursorName(v), Text: st.Text, Plan: p, Rows: rows.cursor, Mem: rows.mem,
 		Locks: locks, NoScroll: scroll != nil && !*scroll || scroll == nil && locks, Loop: loop,
 	})
-	if !v.value.IsNull() {
-		return c, nil
+	if err != nil || !v.value.IsNull() {
+		return c, err
 	}
-	return c, x.set(v, types.NewString(name), types.Text)
+	return c, x.set(v, types.NewString(c.Name()), types.Text)
+}
+
+func errNoCursor(st ast.Statement) error {
+	return sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", st.Tag())
+}
+
+// cursorName returns the name in a cursor variable, or an unused name if the variable has none.
+func (r *Runner) cursorName(v *variable) string {
+	for v.value.IsNull() || v.value.Str() == "" {
+		r.unnamedCursors++
+		if name := fmt.Sprintf("<unnamed portal %d>", r.unnamedCursors); !r.host.CursorExists(name) {
+			return name
+		}
+	}
+	return v.value.Str()
 }
 
 // cursorScope returns the variables that are visible to the query of a bound cursor: those at its declaration, and its
@@ -91,7 +100,7 @@ func (x *interpreter) cursorScope(b *boundCursor, args []plpgsql.Argument) ([]bi
 func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, Arguments, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			return nil, nil, Arguments{}, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", q.Static.AST.Tag())
+			return nil, nil, Arguments{}, errNoCursor(q.Static.AST)
 		}
 		p, params, err := x.compile(q.Static, true)
 		return p, &q.Static.Statement, Arguments{Values: params}, err
@@ -104,7 +113,7 @@ func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, Argu
 		return nil, nil, args, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
 	}
 	if !bind.Handles(statements[0].AST) {
-		return nil, nil, args, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", statements[0].AST.Tag())
+		return nil, nil, args, errNoCursor(statements[0].AST)
 	}
 	p, err := x.plan(&statements[0], args, true)
 	return p, &statements[0], args, err
@@ -225,18 +234,15 @@ func (x *interpreter) forCursor(st *plpgsql.ForCursor) (flow, error) {
 	x.vars = append(x.vars, binding{st.Row, st.Label, &variable{declared: st.Row, dynamic: true}})
 	defer func() { x.vars = x.vars[:outer] }()
 	row, columns := []plpgsql.Target{{Variable: st.Row}}, c.Columns()
-	ran := false
-	end, err := x.loop(st.Label, func() (bool, error) {
+	return x.forLoop(st.Label, func() (bool, error) {
 		if !c.Open() {
 			return false, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", c.Name())
 		}
 		more := false
 		err := c.Move(&ast.Fetch{Count: 1}, func(r types.Row) error {
-			ran, more = true, true
+			more = true
 			return x.assignRow(row, r[:len(columns)], columns)
 		})
 		return more, err
 	}, st.Body)
-	x.found.value = types.NewBool(ran)
-	return end, err
 }

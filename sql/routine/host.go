@@ -106,6 +106,8 @@ type Transaction interface {
 	// Statement calls run to execute a query of a volatile routine. At READ COMMITTED, it first takes a new snapshot. If that turns out to
 	// be too old, Statement calls run again. It undoes the effects of the first call.
 	Statement(p Plan, run func() error) error
+	// ForcedConflict is the last step of such a run. It returns an error only if the setting spanlite.force_retries is on.
+	ForcedConflict() error
 
 	// Begin starts a subtransaction. An error belongs to an earlier statement.
 	Begin() (Subtransaction, error)
@@ -127,8 +129,8 @@ type Subtransaction interface {
 type Cursors interface {
 	// CursorExists reports whether there is a cursor or another portal with the name.
 	CursorExists(name string) bool
-	// OpenCursor creates a cursor for a suspended query.
-	OpenCursor(c *NewCursor) Cursor
+	// OpenCursor creates a cursor for a suspended query. If the name is taken, it closes the query and returns an error.
+	OpenCursor(c *NewCursor) (Cursor, error)
 	// Cursor returns the cursor with the name.
 	Cursor(name string) (Cursor, error)
 }

@@ -61,10 +61,14 @@ type interpreter struct {
 	// outputs are the OUT parameters, which form the result.
 	outputs []*variable
 	// result is the result type, or nil. If the function returns a set, rows is called for each row.
-	result   *types.T
-	rows     func(types.Datum) error
-	value    types.Datum
-	rowCount int64
+	result *types.T
+	rows   func(types.Datum) error
+	// value is the operand of RETURN. valueType is its type, or nil if it needs no conversion.
+	value     types.Datum
+	valueType *types.T
+	rowCount  int64
+	// caller is the nearest calling routine in PL/pgSQL, or nil.
+	caller *interpreter
 	// trigger means that the routine is a trigger function, which may return NULL.
 	trigger bool
 	// handled is the error whose handler is running.
@@ -154,14 +158,15 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 	if f.Procedure { // CALL has an argument for each OUT parameter
 		args = inputsOf(f, args)
 	}
+	in := 0
 	for i := range f.Params {
 		p, v := &f.Params[i], &fr.parameters[i]
 		v.declared, v.t = p.Name, p.Type
+		x.vars = append(x.vars, binding{p.Name, f.Name, v}) // unlike in SQL functions, $1 can be an OUT parameter
 		if p.Input() {
-			in := len(x.vars)
 			v.value = args[in]
 			if p.Type.IsPolymorphic() {
-				v.t = c.Args[in].Type()
+				v.t = inputArguments(f, c)[in].Type()
 			} else if p.Type.OID == types.OIDRecord {
 				v.dynamic = true
 				v.t = nil
@@ -169,26 +174,25 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 					v.t = types.NewRecord(v.value.Record().Columns())
 				}
 			}
-			x.vars = append(x.vars, binding{p.Name, f.Name, v})
+			in++
 		}
 		if !p.Output() {
 			continue
 		}
 		if p.Type.IsPolymorphic() {
 			v.t = c.T
-			if len(f.Outputs()) > 1 {
+			if len(f.Outputs()) > 1 || f.Procedure {
 				v.t = c.T.Fields[len(x.outputs)].Type
 			}
 		}
 		x.outputs = append(x.outputs, v)
 	}
-	for _, v := range x.outputs {
-		x.vars = append(x.vars, binding{v.declared, f.Name, v})
+	if x.params = len(x.vars); f.Result.IsPolymorphic() && len(x.outputs) == 0 {
+		x.vars = append(x.vars, binding{"$0", "", &variable{declared: "$0", t: c.T}})
 	}
 	for _, v := range x.vars {
 		v.t = collated(v.t, c.Collation)
 	}
-	x.params = len(x.vars)
 	return x.run()
 }
 
@@ -263,7 +267,9 @@ func (r *Runner) parseSQL(text string) ([]parser.Statement, error) {
 // run executes the program.
 func (x *interpreter) run() (types.Datum, error) {
 	leave := x.host.EnterBlock()
+	x.caller, x.running = x.running, x
 	defer func() {
+		x.running = x.caller
 		leave()
 		if x.mem != nil {
 			x.mem.Close()
@@ -296,9 +302,17 @@ func (x *interpreter) run() (types.Datum, error) {
 			what = "trigger procedure"
 		}
 		return types.Null, x.withContext(sqlstate.New(sqlstate.FunctionExecutedNoReturn, "control reached end of %s without RETURN", what))
+	case x.valueType == nil:
+		return x.value, nil
 	}
-	return x.value, nil
+	// The conversion comes after the end of all blocks, so their handlers do not catch its errors.
+	x.doing = castingResult
+	d, err := x.asResult(x.value, x.valueType)
+	return d, x.withContext(err)
 }
+
+// castingResult is the value of interpreter.doing after RETURN.
+const castingResult = "while casting return value to function's return type"
 
 // output returns the present values of the OUT parameters as a value of the result type.
 func (x *interpreter) output() (types.Datum, error) {
@@ -335,23 +349,39 @@ func (x *interpreter) withContext(err error) error {
 	if !ok {
 		return err
 	}
+	c, where := *e, x.position()
+	if c.Where != "" {
+		where = c.Where + "\n" + where
+	}
+	c.Where, c.ByteOffset, c.Position = where, 0, sqlstate.NoPosition
+	return &c
+}
+
+// position names the routine and its current statement.
+func (x *interpreter) position() string {
 	if x.name == "" && x.qualifiedName == "" {
 		name, _ := x.ec.Settings.Names.RegName(types.Regprocedure, types.OID(x.function.ID))
 		x.qualifiedName = cmp.Or(name, x.function.Name) // the function may have dropped itself
 	}
 	where := "PL/pgSQL function " + cmp.Or(x.name, x.qualifiedName)
 	switch {
+	case x.doing == "":
+		return where
+	case x.doing == castingResult:
+		return where + " " + x.doing
 	case strings.HasPrefix(x.doing, "during "):
-		where += " line " + strconv.Itoa(x.line) + " " + x.doing
-	case x.doing != "":
-		where += " line " + strconv.Itoa(x.line) + " at " + x.doing
+		return where + " line " + strconv.Itoa(x.line) + " " + x.doing
 	}
-	c := *e
-	if c.Where != "" {
-		where = c.Where + "\n" + where
+	return where + " line " + strconv.Itoa(x.line) + " at " + x.doing
+}
+
+// callers returns the positions of the calling routines, each after a line feed.
+func (x *interpreter) callers() string {
+	var b strings.Builder
+	for c := x.caller; c != nil; c = c.caller {
+		b.WriteString("\n" + c.position())
 	}
-	c.Where, c.ByteOffset, c.Position = where, 0, sqlstate.NoPosition
-	return &c
+	return b.String()
 }
 
 // block runs a block. If the block handles errors, its statements are a subtransaction.

@@ -377,7 +377,11 @@ func (x *interpreter) start(p Plan, st ast.Statement, args Arguments, read func(
 		}
 	}
 	args.Values = slices.Clone(args.Values) // the caller reuses them before the statement ends
-	return x.query(x.ec, x.volatile(), p, args, read)
+	rows, err := x.query(x.ec, x.volatile(), p, args, read)
+	if err == nil && len(rows.columns) == 0 && !returnsRows(st) {
+		rows.withoutResult = st
+	}
+	return rows, err
 }
 
 // query starts a plan, and calls read. The query may start over until read returns, so read may be called several times. It must take
@@ -389,6 +393,9 @@ func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, args Argumen
 		defer leave()
 		if rows.cursor, err = exec.Open(ec.Ctx, p.Physical(), x); err == nil {
 			err = read(rows)
+		}
+		if err == nil && volatile {
+			err = r.host.ForcedConflict()
 		}
 		if err != nil {
 			rows.close()

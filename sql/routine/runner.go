@@ -19,6 +19,8 @@ type Runner struct {
 	cached caches
 	// spareFrames is the memory of calls that have ended.
 	spareFrames []*frame
+	// running is the innermost routine in PL/pgSQL, or nil.
+	running *interpreter
 	// suspended has the queries of the running loops and set functions.
 	suspended []*source
 	// unnamedCursors counts the cursors that were opened without a name.

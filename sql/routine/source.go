@@ -4,6 +4,7 @@ import (
 	"github.com/spanlite/spanlite/sql/exec"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/memory"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -15,6 +16,8 @@ type source struct {
 	cursor  *exec.Cursor
 	mem     *memory.Account
 	columns []types.Field
+	// withoutResult is the statement if it returns no rows, such as an INSERT without RETURNING. Otherwise it is nil.
+	withoutResult ast.Statement
 	// The next rows are those of ahead, then those of batch from position at, and then those of cursor.
 	ahead []types.Row
 	batch *types.Batch

@@ -1,6 +1,7 @@
 package routine
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -103,7 +104,9 @@ func (x *interpreter) statement(st plpgsql.Stmt) (flow, error) {
 	case *plpgsql.Perform:
 		x.doing = "PERFORM"
 		n, err := x.perform(&plpgsql.Rows{Static: st.Query})
-		x.setCounts(n)
+		if err == nil {
+			x.setCounts(n)
+		}
 		return flow{}, err
 	case *plpgsql.Execute:
 		x.doing = "SQL statement"
@@ -151,6 +154,20 @@ func (x *interpreter) loop(label string, next func() (bool, error), body []plpgs
 			return flow{}, nil
 		}
 	}
+}
+
+// forLoop is like loop, and then sets FOUND to whether the body has run.
+func (x *interpreter) forLoop(label string, next func() (bool, error), body []plpgsql.Stmt) (flow, error) {
+	ran := false
+	end, err := x.loop(label, func() (bool, error) {
+		more, err := next()
+		ran = ran || more
+		return more, err
+	}, body)
+	if err == nil {
+		x.found.value = types.NewBool(ran)
+	}
+	return end, err
 }
 
 func (x *interpreter) caseOf(st *plpgsql.Case) (flow, error) {
@@ -203,12 +220,10 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 	x.vars = append(x.vars, binding{st.Variable, st.Label, v})
 	defer func() { x.vars = x.vars[:outer] }()
 	at, step, to := bounds[0], bounds[2], bounds[1]
-	ran := false
-	end, err := x.loop(st.Label, func() (bool, error) {
+	return x.forLoop(st.Label, func() (bool, error) {
 		if !st.Reverse && at > to || st.Reverse && at < to {
 			return false, nil
 		}
-		ran = true
 		v.value = types.NewInt(at)
 		if st.Reverse {
 			at -= step
@@ -217,8 +232,6 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 		}
 		return true, nil
 	}, st.Body)
-	x.found.value = types.NewBool(ran)
-	return end, err
 }
 
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
@@ -233,8 +246,10 @@ func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	}
 	x.suspended = append(x.suspended, rows)
 	defer x.endSuspended(rows)
-	ran := false
-	end, err := x.loop(st.Label, func() (bool, error) {
+	if rows.withoutResult != nil {
+		return flow{}, errNoCursor(rows.withoutResult)
+	}
+	return x.forLoop(st.Label, func() (bool, error) {
 		if len(rows.ahead) == 0 {
 			if err := rows.readAhead(later); err != nil {
 				return false, err
@@ -244,11 +259,8 @@ func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 		if err != nil || row == nil {
 			return false, err
 		}
-		ran = true
 		return true, x.assignRow(st.Targets, row, rows.columns)
 	}, st.Body)
-	x.found.value = types.NewBool(ran)
-	return end, err
 }
 
 func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
@@ -282,8 +294,7 @@ func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
 	if st.Slice > 0 {
 		elems, of = slicesOf(a, st.Slice), t
 	}
-	ran := len(elems) > 0
-	end, err := x.loop(st.Label, func() (bool, error) {
+	return x.forLoop(st.Label, func() (bool, error) {
 		if len(elems) == 0 {
 			return false, nil
 		}
@@ -291,8 +302,6 @@ func (x *interpreter) forEach(st *plpgsql.ForEach) (flow, error) {
 		elems = elems[1:]
 		return true, x.assignElement(st.Targets, value, of)
 	}, st.Body)
-	x.found.value = types.NewBool(ran)
-	return end, err
 }
 
 // assignElement assigns an element of an array to one variable, or its fields to several.
@@ -336,29 +345,34 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 	}
 	v := x.sole(st.Value)
 	if x.trigger && v != nil && v.t == x.result { // NEW or OLD; Runner.Fire recognizes the record
-		x.value, v.returned = v.value, true
+		x.value, x.valueType, v.returned = v.value, nil, true
 		return flow{kind: returns}, nil
 	}
 	d, t, err := x.evaluate(st.Value)
 	if err != nil {
 		return flow{}, err
 	}
-	if st.Next && v != nil && v.t == nil {
-		return flow{}, unassigned(v)
-	}
-	if err := x.checkRow(d); err != nil {
-		return flow{}, err
-	}
-	if d, err = x.convert(d, t, x.result); err != nil {
-		return flow{}, err
-	}
 	if !st.Next {
-		if x.value = d; v != nil {
+		if x.value, x.valueType = d, t; v != nil {
 			v.returned = true
 		}
 		return flow{kind: returns}, nil
 	}
+	if v != nil && v.t == nil {
+		return flow{}, unassigned(v)
+	}
+	if d, err = x.asResult(d, t); err != nil {
+		return flow{}, err
+	}
 	return flow{}, x.rows(d)
+}
+
+// asResult converts a value to the result type.
+func (x *interpreter) asResult(d types.Datum, t *types.T) (types.Datum, error) {
+	if err := x.checkRow(d); err != nil {
+		return types.Null, err
+	}
+	return x.convert(d, t, x.result)
 }
 
 // sole returns the variable that is the whole expression, or nil.
@@ -409,6 +423,9 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 		return err
 	}
 	defer rows.close()
+	if rows.withoutResult != nil {
+		return sqlstate.New(sqlstate.SyntaxError, "%s query does not return tuples", rows.withoutResult.Tag())
+	}
 	want := []types.Field{{Type: x.result}}
 	if x.result.Family == types.FamRecord && (len(x.result.Fields) > 0 || x.result.Basic().Kind == 'c') {
 		want = x.result.Fields
@@ -420,9 +437,9 @@ func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
 			WithDetail("Number of returned columns (%d) does not match expected column count (%d).", len(rows.columns), len(want))
 	}
 	for i, c := range rows.columns {
-		if c.Type.OID != want[i].Type.OID && c.Type.OID != types.OIDUnknown {
+		if t := want[i].Type; c.Type.OID != types.OIDUnknown && (c.Type.OID != t.OID || t.Typmod >= 0 && !t.IsDomain() && c.Type.Typmod != t.Typmod) {
 			return sqlstate.New(sqlstate.DatatypeMismatch, "structure of query does not match function result type").
-				WithDetail("Returned type %s does not match expected type %s in column %q (position %d).", c.Type.Plain(), want[i].Type.Plain(), want[i].Name, i+1)
+				WithDetail("Returned type %s does not match expected type %s in column %q (position %d).", c.Type, t, want[i].Name, i+1)
 		}
 	}
 	var shape types.Record
@@ -500,6 +517,9 @@ func (x *interpreter) execute(st *plpgsql.Execute) error {
 		return err
 	}
 	defer rows.close()
+	if rows.withoutResult != nil {
+		return sqlstate.New(sqlstate.SyntaxError, "INTO used with a command that cannot return data")
+	}
 	if first == nil && st.Into.Strict {
 		return sqlstate.New(sqlstate.NoDataFound, "query returned no rows")
 	}
@@ -594,7 +614,7 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 		if err != nil {
 			return err
 		}
-		if v.dynamic || v.t != nil && v.t.Family == types.FamRecord && !(len(columns) == 1 && columns[0].Type.Family == types.FamRecord) {
+		if v.dynamic || v.t != nil && v.t.Family == types.FamRecord {
 			if !v.dynamic {
 				if err := x.checkFieldCount(sources, len(x.assignedType(v).Fields)); err != nil {
 					return err
@@ -613,7 +633,7 @@ func (x *interpreter) assignRow(targets []plpgsql.Target, row types.Row, columns
 	}
 	for i := range targets {
 		d, t := types.Null, types.Text
-		if i < len(row) {
+		if i < sources {
 			d, t = row[i], columns[i].Type
 		}
 		if err := x.assign(&targets[i], d, t); err != nil {
@@ -645,21 +665,15 @@ func (x *interpreter) text(q *plpgsql.SQL) (text string, null bool, err error) {
 }
 
 func (x *interpreter) raise(st *plpgsql.Raise) error {
+	const success = "00000"
 	if st.Level == "" {
 		if x.handled == nil {
 			return sqlstate.New(sqlstate.StackedDiagnosticsAccessed, "RAISE without parameters cannot be used outside an exception handler")
 		}
 		return x.handled
 	}
-	e := &sqlstate.Error{Code: "00000", Routine: "exec_stmt_raise"}
-	if st.Level == "exception" {
-		e.Code = sqlstate.RaiseException
-	} else if st.Level == "warning" {
-		e.Code = sqlstate.Warning
-	}
-	if st.Condition != "" {
-		e.Code, e.Message = sqlstate.Code(st.Condition), st.Message
-	}
+	e := &sqlstate.Error{Code: sqlstate.Code(cmp.Or(st.Condition, success)), Routine: "exec_stmt_raise"}
+	condition, hasMessage := st.Message, st.HasFormat // the name of the condition is the default message
 	if st.HasFormat {
 		message, err := x.format(st.Format, st.Args)
 		if err != nil {
@@ -681,23 +695,30 @@ func (x *interpreter) raise(st *plpgsql.Raise) error {
 		}
 		switch o.Name {
 		case "errcode":
-			if codes := sqlstate.Conditions(text); codes != nil {
-				text = string(codes[0])
-			} else if len(text) != 5 {
-				return sqlstate.New(sqlstate.UndefinedObject, "unrecognized exception condition \"%s\"", text)
-			}
-			e.Code = sqlstate.Code(text)
-			if e.Message == "" && !st.HasFormat {
-				e.Message = text
+			if condition, e.Code = text, sqlstate.Code(text); !plpgsql.IsStateCode(text) {
+				codes := sqlstate.Conditions(text)
+				if codes == nil {
+					return sqlstate.New(sqlstate.UndefinedObject, "unrecognized exception condition \"%s\"", text)
+				}
+				e.Code = codes[0]
 			}
 		default:
 			field := map[string]*string{"message": &e.Message, "detail": &e.Detail, "hint": &e.Hint, "column": &e.Column, "constraint": &e.Constraint,
 				"datatype": &e.DataType, "table": &e.Table, "schema": &e.Schema}[o.Name]
-			*field = text
+			*field, hasMessage = text, hasMessage || o.Name == "message"
 		}
+	}
+	if e.Code == success && st.Level == "exception" {
+		e.Code = sqlstate.RaiseException
+	}
+	if !hasMessage {
+		e.Message = cmp.Or(condition, string(e.Code))
 	}
 	if st.Level == "exception" {
 		return e
+	}
+	if e.Code == success && st.Level == "warning" {
+		e.Code = sqlstate.Warning
 	}
 	e.Severity = strings.ToUpper(st.Level)
 	withContext, _ := errors.AsType[*sqlstate.Error](x.withContext(e))
@@ -773,8 +794,7 @@ func (x *interpreter) diagnostics(st *plpgsql.GetDiagnostics) error {
 				d = types.NewOID(types.OID(x.function.ID))
 			}
 		case "pg_context":
-			where, _ := errors.AsType[*sqlstate.Error](x.withContext(sqlstate.New(sqlstate.InternalError, "")))
-			text = where.Where
+			text = x.position() + x.callers()
 		case "returned_sqlstate":
 			text = string(e.Code)
 		case "column_name":
@@ -794,7 +814,7 @@ func (x *interpreter) diagnostics(st *plpgsql.GetDiagnostics) error {
 		case "pg_exception_hint":
 			text = e.Hint
 		case "pg_exception_context":
-			text = e.Where
+			text = e.Where + x.callers()
 		}
 		if t == types.Text {
 			d = types.NewString(text)

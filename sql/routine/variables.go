@@ -310,11 +310,9 @@ func (x *interpreter) convertRecord(r *types.Record, to *types.T) (types.Datum, 
 // assign assigns a value to a target: a variable, a field of a record or an element of an array.
 func (x *interpreter) assign(t *plpgsql.Target, d types.Datum, from *types.T) error {
 	v, err := x.variable(t.Variable)
-	if err != nil && len(t.Path) > 0 && t.Path[0].Field != "" { // block.variable
-		for i := len(x.vars) - 1; i >= 0; i-- {
-			if o := x.vars[i]; o.label == t.Variable && o.name == t.Path[0].Field {
-				return x.assignPart(o.variable, t.Path[1:], d, from)
-			}
+	if len(t.Path) > 0 && t.Path[0].Field != "" && (err != nil || v.t != nil && v.t.Family != types.FamRecord) {
+		if labelled := x.named([]string{t.Variable, t.Path[0].Field}); labelled != nil {
+			return x.assignPart(labelled, t.Path[1:], d, from)
 		}
 	}
 	if err != nil {

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"strings"
+
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -54,7 +56,7 @@ func (s *State) SetModes(m *ast.TransactionModes) error {
 // parseIsolation returns the isolation level with the given name.
 func parseIsolation(name string) (ast.Isolation, bool) {
 	for i := ast.ReadUncommitted; i <= ast.Serializable; i++ {
-		if i.String() == name {
+		if strings.EqualFold(i.String(), name) {
 			return i, true
 		}
 	}

@@ -87,7 +87,7 @@ func (vs *Variables) assign(name, value string, local bool) error {
 			return err
 		}
 		seed, _ := strconv.ParseFloat(strings.TrimSpace(value), 64)
-		vs.state.Eval.Seed.Random = builtins.Seeded(seed)
+		*vs.state.Eval.Seed = builtins.Seeded(seed)
 		return nil
 	case "default_text_search_config": // the name is checked and qualified
 		id, err := vs.state.Vars.Conversion.Names.LookupReg(types.Regconfig, value)

@@ -288,6 +288,8 @@ var effective = []Variable{
 		apply: func(v *Values, s string) { v.Planner.DisabledRules, _ = rule.Parse(s) }},
 	{Name: "spanlite.fast_paths", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables the fast paths, caches and optimizer rules. They never change a result.",
 		apply: func(v *Values, s string) { v.Planner.NoFastPaths = s == "off" }},
+	{Name: "spanlite.force_retries", Kind: Bool, Context: Superuser, Boot: "off", Category: catPlanner, Desc: "Repeats statements once, as after a conflict. This never changes a result.",
+		apply: func(v *Values, s string) { v.ForceRetries = s == "on" }},
 	{Name: "spanlite.fence", Kind: String, Context: User, Category: catLock, Desc: "Sets a fencing token (key:token). Transactions fail to commit if the advisory lock has been granted again since.",
 		parse: parseFence,
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
@@ -425,6 +427,8 @@ type Values struct {
 	NoRowSecurity bool
 	// NoUserCode means that spanlite.run_user_code is off.
 	NoUserCode bool
+	// ForceRetries repeats statements once, as after a conflict.
+	ForceRetries bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
 	Parallel Parallel

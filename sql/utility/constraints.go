@@ -15,9 +15,12 @@ func (u *Runner) SetConstraints(st *ast.SetConstraints) error {
 		u.State.Warning(sqlstate.NoActiveSQLTransaction, "SET CONSTRAINTS can only be used in transaction blocks")
 	}
 	u.State.EnsureTxn()
-	var oids []catalog.ID
+	var oids []catalog.ID // nil means ALL
+	if st.Names != nil {
+		oids = []catalog.ID{}
+	}
 	for _, name := range st.Names {
-		found, err := u.constraintsNamed(name)
+		found, err := u.constraintsNamed(name, st.Deferred)
 		if err != nil {
 			return err
 		}
@@ -55,8 +58,8 @@ func constraintParts(coll *catalog.Collection, t *catalog.Table, whole catalog.I
 }
 
 // constraintsNamed returns the deferrable constraints with the given name. If the name has no schema, they come from the first
-// schema in the search path that has a constraint with this name.
-func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
+// schema in the search path that has a constraint with this name. If defers is true, all of them must be deferrable.
+func (u *Runner) constraintsNamed(name ast.ObjectName, defers bool) ([]catalog.ID, error) {
 	coll := u.State.Txn.Catalog
 	var schemas []*catalog.Schema
 	if name.Schema != "" {
@@ -73,7 +76,7 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 	}
 	for _, sc := range schemas {
 		var oids []catalog.ID
-		found := false
+		found, fixed := false, false
 		for t := range catalog.Referring[*catalog.Table](coll, sc.ID) {
 			if t.Schema != sc.ID {
 				continue
@@ -82,8 +85,7 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 				if constraint != name.Name {
 					return
 				}
-				found = true
-				if deferrable {
+				if found, fixed = true, fixed || !deferrable; deferrable {
 					oids = append(oids, oid)
 				}
 			}
@@ -103,7 +105,7 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 				}
 			}
 			if t.NotNullByName(name.Name) != nil {
-				found = true
+				note(name.Name, 0, false)
 			}
 			for i := range t.Checks {
 				note(t.Checks[i].Name, 0, false)
@@ -114,7 +116,7 @@ func (u *Runner) constraintsNamed(name ast.ObjectName) ([]catalog.ID, error) {
 				}
 			}
 		}
-		if found && len(oids) == 0 {
+		if fixed && defers {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", name.Name)
 		}
 		if found {

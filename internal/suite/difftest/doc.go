@@ -42,7 +42,8 @@
 // the way. TestVariedFiles runs each query in all ways. The directive @direct exempts a query.
 //
 // Each file also runs with spanlite.fast_paths = off, so the general path and its shortcuts must give the same answers. It runs once more
-// with a small spanlite.write_buffer_keys, so the answers must not depend on the size of a transaction either.
+// with a small spanlite.write_buffer_keys, so the answers must not depend on the size of a transaction either. A last run has
+// spanlite.force_retries, so a repeated statement must find no trace of its first attempt.
 //
 // TestTemporaryFiles runs the files with temporary tables, and TestFilesAfterStranger with the plans that another session has cached
 // (states_test.go). TestPlans and TestWrites vary the same states.

@@ -26,10 +26,13 @@ type variant struct {
 	remote bool
 	// spills makes each transaction spill after a few keys.
 	spills bool
+	// retries repeats each statement once, as after a conflict.
+	retries bool
 }
 
 var variants = []variant{
 	{how: simple}, {how: extended}, {how: simple, general: true}, {how: extended, remote: true}, {how: simple, spills: true},
+	{how: simple, retries: true},
 }
 
 func (v variant) String() string {
@@ -41,6 +44,9 @@ func (v variant) String() string {
 	}
 	if v.spills {
 		return "spills"
+	}
+	if v.retries {
+		return "retries"
 	}
 	return string(v.how)
 }
@@ -190,6 +196,9 @@ func newIsolatedPair(t *testing.T, postgres *client, v variant) *pair {
 		if v.spills {
 			cfg.RuntimeParams["spanlite.write_buffer_keys"] = "3"
 		}
+		if v.retries {
+			cfg.RuntimeParams["spanlite.force_retries"] = "on"
+		}
 		return cfg
 	}
 	return &pair{postgres: postgres, spanlite: newDatabase(t, config, recordedDatabase), general: v.general}
@@ -200,7 +209,7 @@ func runVariants(t *testing.T, server func(string) *pgconn.Config, path string, 
 	postgres := emptyPostgres(t, server)
 	var runs []*fileRun
 	for _, v := range variants {
-		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how, remote: v.remote, spills: v.spills})
+		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how, remote: v.remote, spills: v.spills, retries: v.retries})
 	}
 	return runTogether(t, path, runs...)
 }
@@ -213,8 +222,8 @@ func runFile(t *testing.T, p *pair, path string, how protocol) {
 // fileRun is the comparison of one Spanlite with PostgreSQL on a file.
 type fileRun struct {
 	*pair
-	how            protocol
-	remote, spills bool
+	how                     protocol
+	remote, spills, retries bool
 	// reported counts the differences of each template.
 	reported map[int]int
 	// expected has, for each template with @differs, the complaint if none of its statements differs.
@@ -266,7 +275,7 @@ func (r *fileRun) difference(ctx context.Context, s statement, want answer) stri
 	}
 	d := compare(s.sql, want, r.spanlite.run(bounded, s.sql, r.how))
 	switch {
-	case d != "" || r.remote || r.spills:
+	case d != "" || r.remote || r.spills || r.retries:
 	case r.how == extended && repeatable.MatchString(s.sql):
 		if d = r.differ(ctx, s.sql, binary); d != "" {
 			d = "binary " + d
@@ -283,7 +292,7 @@ const reportsPerTemplate = 3
 // note judges the difference d of a statement, which is empty if the answers agree.
 func (r *fileRun) note(t *testing.T, path string, s statement, d string) {
 	where := func() string {
-		return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general, r.remote, r.spills})
+		return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general, r.remote, r.spills, r.retries})
 	}
 	switch {
 	case s.differs != "" && d != "":

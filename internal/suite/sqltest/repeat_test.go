@@ -114,13 +114,7 @@ func TestRepeatedStatementLocksOnce(t *testing.T) {
 	b.Must(ctx, "SET default_transaction_isolation = 'serializable'")
 	done := make(chan error, 1)
 	go func() { done <- b.Exec(ctx, "INSERT INTO log SELECT v FROM t WHERE pg_advisory_lock(1) IS NOT NULL") }()
-	require.Eventually(t, func() bool {
-		if len(done) > 0 {
-			t.Fatal(<-done)
-		}
-		waits, err := a.Query(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted")
-		return err == nil && waits[0] == "[1]"
-	}, 20*time.Second, time.Millisecond)
+	sqlclient.AwaitBlocked(t, ctx, a, b)
 	// The statement of b has read t before this update. When it gets the advisory lock, it writes to log.
 	a.Must(ctx, "UPDATE t SET v = 7")
 	a.Must(ctx, "SELECT * FROM log") // so b cannot commit before the update
@@ -192,10 +186,7 @@ func TestPipelineIsRepeated(t *testing.T) {
 				}
 				done <- answer{strings.Join(all, ", "), err}
 			}()
-			require.Eventually(t, func() bool {
-				waits, err := a.Query(ctx, "SELECT count(*) FROM pg_locks WHERE NOT granted")
-				return err == nil && waits[0] == "[1]"
-			}, 20*time.Second, time.Millisecond)
+			sqlclient.AwaitBlocked(t, ctx, a, b)
 			other.Must(ctx, "CREATE TABLE "+c.name+" ()") // makes all cached plans invalid
 			a.Must(ctx, "COMMIT; SELECT * FROM log")
 			got := <-done

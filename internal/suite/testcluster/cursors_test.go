@@ -9,6 +9,18 @@ import (
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
 )
 
+// execDuringCommit runs text in session s. When it waits for a lock, the open transaction of session other commits.
+func execDuringCommit(t *testing.T, s *Session, text string, other *Session) error {
+	done := make(chan error)
+	go func() {
+		_, err := s.Exec(t.Context(), text)
+		done <- err
+	}()
+	require.Eventually(t, func() bool { return len(exec(t, other, "SELECT FROM pg_locks WHERE NOT granted")) > 0 }, time.Minute, time.Millisecond)
+	exec(t, other, "COMMIT")
+	return <-done
+}
+
 // TestHeldCursorPreventsRepetition lets a transaction meet a conflict after it has used the cursor of an earlier one. A rollback does not
 // restore that cursor, so a second attempt would skip a row, or miss the cursor.
 func TestHeldCursorPreventsRepetition(t *testing.T) {
@@ -27,14 +39,7 @@ func TestHeldCursorPreventsRepetition(t *testing.T) {
 				exec(t, s, "SET default_transaction_isolation = 'repeatable read'")
 				exec(t, s, "DECLARE c CURSOR WITH HOLD FOR VALUES (10), (20)")
 				exec(t, other, "BEGIN; UPDATE t SET v = 1")
-				done := make(chan error)
-				go func() {
-					_, err := s.Exec(t.Context(), text)
-					done <- err
-				}()
-				time.Sleep(time.Second)
-				exec(t, other, "COMMIT")
-				err := <-done
+				err := execDuringCommit(t, s, text, other)
 				require.Equal(t, "40001", SQLState(err), "error %v, table %v", err, exec(t, other, "TABLE t"))
 			})
 		})
@@ -100,14 +105,8 @@ func TestRepetitionRestoresSession(t *testing.T) {
 				exec(t, s, "SET default_transaction_isolation = 'repeatable read'; SET app.busy = 'no'")
 				want := exec(t, s, "SELECT state()")
 				exec(t, other, "BEGIN; UPDATE t SET v = 'other'")
-				done := make(chan error)
-				go func() {
-					_, err := s.Exec(t.Context(), "DO $$DECLARE seen text := state(); BEGIN PERFORM FROM t; "+c.change+"; UPDATE t SET v = seen; END$$")
-					done <- err
-				}()
-				time.Sleep(time.Second)
-				exec(t, other, "COMMIT")
-				if err := <-done; c.code != "" {
+				text := "DO $$DECLARE seen text := state(); BEGIN PERFORM FROM t; " + c.change + "; UPDATE t SET v = seen; END$$"
+				if err := execDuringCommit(t, s, text, other); c.code != "" {
 					require.Equal(t, c.code, SQLState(err), err)
 				} else {
 					require.NoError(t, err)

@@ -32,7 +32,7 @@ func randomFunctions() []*expr.Function {
 			if ec.Seed == nil {
 				ec.Seed = new(expr.Seed)
 			}
-			ec.Seed.Random = Seeded(a.Float())
+			*ec.Seed = Seeded(a.Float())
 			return str(""), nil
 		})),
 		expr.Nondeterministic(fn0("random", float8, func(ec *ctx) (datum, error) { return types.NewFloat(generatorOf(ec).fraction()), nil })),
@@ -41,18 +41,13 @@ func randomFunctions() []*expr.Function {
 	}
 }
 
-// generator returns 64 random bits.
-type generator func() uint64
+// generator draws random numbers. With a seed, it is xoroshiro128** (Blackman and Vigna), as in PostgreSQL.
+type generator struct{ seed *expr.Seed }
 
-func generatorOf(ec *ctx) generator {
-	if ec.Seed != nil && ec.Seed.Random != nil {
-		return ec.Seed.Random
-	}
-	return rand.Uint64
-}
+func generatorOf(ec *ctx) generator { return generator{ec.Seed} }
 
-// Seeded returns the generator for setseed: xoroshiro128** seeded by splitmix64 (Blackman and Vigna).
-func Seeded(seed float64) func() uint64 {
+// Seeded returns the state of the generator after setseed. It expands the seed with splitmix64.
+func Seeded(seed float64) expr.Seed {
 	state := uint64(int64(seed * (1<<52 - 1)))
 	split := func() uint64 {
 		state += 0x9e3779b97f4a7c15
@@ -60,22 +55,26 @@ func Seeded(seed float64) func() uint64 {
 		z = (z ^ z>>27) * 0x94d049bb133111eb
 		return z ^ z>>31
 	}
-	s0, s1 := split(), split()
-	return func() uint64 {
-		v := bits.RotateLeft64(s0*5, 7) * 9
-		x := s0 ^ s1
-		s0, s1 = bits.RotateLeft64(s0, 24)^x^x<<16, bits.RotateLeft64(x, 37)
-		return v
+	return expr.Seed{split(), split()}
+}
+
+// next returns 64 random bits.
+func (g generator) next() uint64 {
+	if !g.seed.IsSet() {
+		return rand.Uint64()
 	}
+	s0, x := g.seed[0], g.seed[0]^g.seed[1]
+	*g.seed = expr.Seed{bits.RotateLeft64(s0, 24) ^ x ^ x<<16, bits.RotateLeft64(x, 37)}
+	return bits.RotateLeft64(s0*5, 7) * 9
 }
 
 // fraction returns a number in [0,1).
-func (g generator) fraction() float64 { return float64(g()>>12) / (1 << 52) }
+func (g generator) fraction() float64 { return float64(g.next()>>12) / (1 << 52) }
 
 // upTo returns a number in [0,n].
 func (g generator) upTo(n uint64) uint64 {
 	for n > 0 {
-		if v := g() >> bits.LeadingZeros64(n); v <= n {
+		if v := g.next() >> bits.LeadingZeros64(n); v <= n {
 			return v
 		}
 	}

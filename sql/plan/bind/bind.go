@@ -187,6 +187,8 @@ type Context struct {
 	Policy bool
 	// Procedure is the called procedure if the statement is a CALL, and otherwise nil. Its arguments can contain other calls.
 	Procedure *ast.FuncCall
+	// Arguments are the casts that stand for the assignments of the arguments of EXECUTE to its parameters.
+	Arguments []*ast.Cast
 	// ImplicitCasts permits user-defined casts that are not written. The statement must not be a stored tree.
 	ImplicitCasts bool
 	// Notes receives what each node of the syntax tree was bound to. It is set if and only if Purpose is Store.

@@ -313,7 +313,8 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	if target.aggKeys == nil {
 		target.aggKeys = make(map[string]plan.ColID)
 	}
-	if !slices.ContainsFunc(ac.Call.Args, expr.Immovable.In) {
+	volatile := false
+	if ac.EachExpr(func(e expr.Expr) { volatile = volatile || expr.Immovable.In(e) }); !volatile {
 		target.aggKeys[key] = id
 	}
 	target.aggs = append(target.aggs, plan.AggItem{ID: id, Call: ac})

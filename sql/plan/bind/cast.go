@@ -59,6 +59,15 @@ func CastTo(e ast.Expr, t *types.T) ast.Expr {
 	return &ast.Cast{Pos: e.Position(), X: e, Type: storedtree.TypeName(t)}
 }
 
+// LiteralType returns the type that a literal gets before its assignment to the type t. A cast to t itself would cut a text that the
+// assignment refuses. Only an interval needs its modifier at once, because the modifier changes the meaning of the literal.
+func LiteralType(t *types.T) *types.T {
+	if t = t.Basic(); t.OID == types.OIDInterval {
+		return t
+	}
+	return t.WithTypmod(-1)
+}
+
 // userCast returns x, converted by a user-defined cast to the type to, or to a domain over its target type. method and function are
 // those of catalog.Cast.
 func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *types.T, context types.CastContext) (expr.Expr, error) {
@@ -111,6 +120,20 @@ func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *typ
 		y = b.inlineOrCall(f, c)
 	}
 	return convert(y, to)
+}
+
+// assignArgument binds the argument of EXECUTE for parameter n. An assignment refuses a text that is too long, which a cast would cut.
+func (b *binder) assignArgument(arg ast.Expr, to *types.T, n int) (expr.Expr, error) {
+	x, err := b.expr(arg)
+	if err != nil {
+		return nil, err
+	}
+	y, ok, err := expr.Coerce(b.s, x, to, types.CastAssignment)
+	if err == nil && !ok {
+		err = sqlstate.New(sqlstate.DatatypeMismatch, "parameter $%d of type %s cannot be coerced to the expected type %s", n, x.Type().Plain(), to.Plain()).
+			WithHint("You will need to rewrite or cast the expression.")
+	}
+	return y, at(err, location(arg))
 }
 
 // writtenCast binds an explicit cast if it is user-defined. Otherwise it returns nil.

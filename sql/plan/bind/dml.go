@@ -469,6 +469,8 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 		case !isDefault && c.Identity == 'a' && b.pc.Purpose != Replicate:
 			return errorf(sqlstate.GeneratedAlways, ast.NoPos, "column %q can only be updated to DEFAULT", c.Name).
 				WithDetail("Column %q is an identity column defined as GENERATED ALWAYS.", c.Name)
+		case isDefault && col.Indirection != nil:
+			return errPartDefault(col)
 		case c.Generated != nil:
 			return nil
 		case isDefault:
@@ -548,6 +550,14 @@ func (b *binder) assignments(w *writeTarget, old []plan.ColID, list []*ast.Assig
 	// PostgreSQL evaluates the new values in the order of the columns.
 	slices.SortFunc(out, func(a, b plan.Computed) int { return a.Ord - b.Ord })
 	return out, nil
+}
+
+// errPartDefault returns the error for the assignment of DEFAULT to a part of a column.
+func errPartDefault(col *ast.InsertColumn) error {
+	if col.Indirection[0].Field != "" {
+		return errorf(sqlstate.FeatureNotSupported, col.Pos, "cannot set a subfield to DEFAULT")
+	}
+	return errorf(sqlstate.FeatureNotSupported, col.Pos, "cannot set an array element to DEFAULT")
 }
 
 func assignedTwice(t *catalog.Table, ord int) error {

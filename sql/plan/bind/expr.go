@@ -2,6 +2,7 @@ package bind
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -501,6 +502,9 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 		return nil, at(err, e.Type.Pos)
 	}
 	b.useTypeName(e.Type, t)
+	if i := slices.Index(b.pc.Arguments, e); i >= 0 {
+		return b.assignArgument(e.X, t, i+1)
+	}
 	if arr, ok := e.X.(*ast.Array); ok && t.IsArray() {
 		if (t.OID == types.OIDOidVector || t.OID == types.OIDInt2Vector) && (len(arr.Elems) == 0 || ast.Is[*ast.Array](arr.Elems[0])) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "array is not a valid %s", t.Name)

@@ -415,7 +415,7 @@ func (b *binder) insertValues(t *catalog.Table, s *ast.Insert, v *ast.Values, ta
 					return err
 				}
 				if isDefault && i < len(s.Columns) && s.Columns[i].Indirection != nil {
-					return errorf(sqlstate.FeatureNotSupported, s.Columns[i].Pos, "cannot set an array element to DEFAULT")
+					return errPartDefault(s.Columns[i])
 				}
 				if isDefault || c.Identity != 0 && s.Overriding == ast.OverridingUser {
 					d, err := b.defaultExpr(c)

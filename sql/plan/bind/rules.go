@@ -462,7 +462,7 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 				if len(s.Columns) > 0 {
 					t = PartType(t, s.Columns[i].Indirection)
 				}
-				e, err := pc.Parser.ParseExpr("NULL::" + types.FormatType(t, -1, true))
+				e, err := pc.Parser.ParseExpr("NULL::" + LiteralType(t).String())
 				if cast, ok := e.(*ast.Cast); ok && err == nil {
 					return cast.Type
 				}

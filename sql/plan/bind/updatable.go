@@ -297,12 +297,12 @@ func (b *binder) callsOf(parts ...any) (calls map[expr.FunctionKind]bool, err er
 			if node.IsJSON(ast.JSONArrayAgg, ast.JSONObjectAgg) {
 				calls[expr.AggregateFunction] = true
 			}
-			for _, f := range b.pc.Registry.Functions(node.Name.Name) {
-				calls[f.Kind] = true
+			fns, usersOnly, cause := b.userFunctions(node)
+			if !usersOnly {
+				fns = append(fns, b.pc.Registry.Functions(node.Name.Name)...)
 			}
-			users, cause := b.cat.Functions(b.ctx, node.Name.Schema, node.Name.Name)
-			for _, f := range users {
-				calls[expr.SetFunction] = calls[expr.SetFunction] || f.ReturnsSet
+			for _, f := range fns {
+				calls[f.Kind] = true
 			}
 			err = cmp.Or(err, cause)
 		}

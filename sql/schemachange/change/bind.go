@@ -202,7 +202,7 @@ func PositionOfFirst[N ast.Expr](tree any) int {
 func (x *Txn) WithType(e ast.Expr, t *types.T) (ast.Expr, error) {
 	switch e.(type) {
 	case *ast.Null, *ast.String:
-		as, err := x.ParseType(types.FormatType(t, t.Typmod, true))
+		as, err := x.ParseType(bind.LiteralType(t).String())
 		return &ast.Cast{Pos: e.Position(), X: e, Type: as}, err
 	}
 	return e, nil

@@ -294,14 +294,15 @@ func (a *Alteration) setColumnType(act *ast.AlterAction) error {
 		return err
 	}
 	using := act.Using
-	switch using.(type) {
-	case nil:
+	switch {
+	case using != nil:
+	case c.Virtual: // it has no values to convert
+		using = &ast.Null{Pos: ast.NoPos}
+	default:
 		using = &ast.ColumnRef{Pos: ast.NoPos, Parts: []string{c.Name}}
-		if c.Virtual { // it has no values to convert
-			using = &ast.Cast{Pos: ast.NoPos, X: &ast.Null{Pos: ast.NoPos}, Type: act.Type}
-		}
-	case *ast.Null, *ast.String: // a literal without a type
-		using = &ast.Cast{Pos: using.Position(), X: using, Type: act.Type}
+	}
+	if using, err = x.WithType(using, typ); err != nil {
+		return err
 	}
 	_, bound, err := x.BindAssigned(a.old, "transform expressions", using, typ)
 	if err != nil {

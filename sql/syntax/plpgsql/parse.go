@@ -304,12 +304,17 @@ func (p *parse) condition() []string {
 	return lists.Map(codes, func(c sqlstate.Code) string { return string(c) })
 }
 
+// IsStateCode reports whether text has the form of an SQLSTATE.
+func IsStateCode(text string) bool {
+	return len(text) == 5 && strings.Trim(text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") == ""
+}
+
 func (p *parse) stateCode() string {
 	t := p.tok()
 	if t.Kind != parser.TokenString {
 		p.fail()
 	}
-	if len(t.Text) != 5 || strings.Trim(t.Text, "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ") != "" {
+	if !IsStateCode(t.Text) {
 		failAt(t.Pos, "invalid SQLSTATE code")
 	}
 	p.i++

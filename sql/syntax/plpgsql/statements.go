@@ -52,11 +52,9 @@ func (p *parse) statement() Stmt {
 	case "case":
 		st = p.caseStatement(line)
 	case "loop", "while":
-		p.i++
 		l := &Loop{at: line, Label: label}
-		if t.Text == "while" {
+		if p.accept("while") {
 			l.Cond = p.expr("loop")
-			p.expect("loop")
 		}
 		l.Body = p.loopBody(label)
 		st = l
@@ -249,9 +247,9 @@ func (p *parse) exit(line at) Stmt {
 	return st
 }
 
-// loopBody parses the statements after LOOP, and END LOOP with its optional label.
+// loopBody parses LOOP, its statements, and END LOOP with its optional label.
 func (p *parse) loopBody(label string) []Stmt {
-	p.accept("loop") // for a plain LOOP, the caller has consumed this keyword
+	p.expect("loop")
 	defer p.enter(label, true)()
 	body := p.statements("end")
 	p.expect("end", "loop")
@@ -411,6 +409,9 @@ func (p *parse) raise(line at) Stmt {
 		st.Message = t.Text
 		if codes := p.condition(); codes[0] != "" {
 			st.Condition = codes[0]
+			if t.Text == "sqlstate" {
+				st.Message = st.Condition
+			}
 		} else {
 			p.i--
 			p.fail()
