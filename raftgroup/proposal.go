@@ -88,6 +88,10 @@ type pendingProposal struct {
 // After *NotLeaderError, ErrDropped, ErrTooLarge, ErrStopped or the context's error, the command was not applied and never will be. After
 // *AmbiguousError, the outcome is unknown, and p must not be reused.
 func (g *Group) Propose(ctx context.Context, p *Proposal) error {
+	if invariant.Mutated(invariant.EarlyAck) {
+		// A caller may repeat its command until it sees the effect. In virtual time, the command would never be applied meanwhile.
+		defer time.Sleep(100 * time.Microsecond)
+	}
 	if g.lease.Load().configs == nil || p.away {
 		return g.submit(ctx, p, nil) // a single node does not pay for the measurement, and a Company has begun earlier
 	}
@@ -95,10 +99,6 @@ func (g *Group) Propose(ctx context.Context, p *Proposal) error {
 	err := g.submit(ctx, p, nil)
 	if err == nil {
 		g.h.throttle.proposals.note(time.Since(began))
-	}
-	if invariant.Mutated(invariant.EarlyAck) {
-		// A caller may repeat its command until it sees the effect. In virtual time, the command would never be applied meanwhile.
-		time.Sleep(100 * time.Microsecond)
 	}
 	return err
 }

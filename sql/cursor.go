@@ -56,8 +56,6 @@ type cursor struct {
 	unstarted *query.Plan
 	// run is the execution of the query, or nil if it has already ended.
 	run *exec.Cursor
-	// opener is the frame in which the cursor was opened. Only its role and limits are used.
-	opener session.Frame
 	// snapshot is the read timestamp with which the cursor was opened.
 	snapshot hlc.Timestamp
 	// mark is the last write of the transaction before that. It is nil without tables.
@@ -71,8 +69,8 @@ type cursorTime uint64
 
 // cursorMark is the state of a session's cursors before a statement.
 type cursorMark struct {
-	time cursorTime
-	open int
+	time  cursorTime
+	count int
 }
 
 func (ps *portals) mark() cursorMark { return cursorMark{ps.now, ps.cursors} }
@@ -90,7 +88,7 @@ func (ps *portals) changedSince(m cursorMark) bool {
 			unchanged++
 		}
 	})
-	return unchanged < m.open
+	return unchanged < m.count
 }
 
 // closeSince closes the cursors that were opened after m.
@@ -104,7 +102,7 @@ func (ps *portals) closeSince(m cursorMark) {
 
 // newCursor returns a cursor for the remaining rows of run, which must be suspended or nil.
 func (ps *portals) newCursor(run *exec.Cursor, mem *memory.Account) *cursor {
-	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), opener: ps.state.Frame, portals: ps}
+	c := &cursor{run: run, rows: exec.NewScroll(run), mem: mem, declared: ps.state.Eval.Clock.Date(), portals: ps}
 	c.opened = ps.tick()
 	ps.cursors++
 	return c
@@ -182,12 +180,21 @@ func (ps *portals) declareCursor(p *portal, st *ast.DeclareCursor) error {
 		cur.noScroll = !*st.Scroll
 	}
 	cur.allowCurrentOf(c.Plan, len(st.Query.Locking) > 0)
-	return ps.add(&portal{name: st.Name, text: p.text, columns: c.Columns, cursor: cur})
+	if err := ps.add(&portal{name: st.Name, text: p.text, columns: c.Columns, cursor: cur}); err != nil {
+		return err
+	}
+	// COMMIT reads such a cursor with the role and the settings of the client, who has never asked for its rows. The query of a SECURITY
+	// DEFINER function must not run with these.
+	if st.Hold && ps.state.Limits&session.FixedRole != 0 {
+		return cur.readRest()
+	}
+	return nil
 }
 
 // becomeCursor converts a portal created by a Bind message to a cursor, so that FETCH and MOVE can continue where Execute
 // messages have stopped.
 func (ps *portals) becomeCursor(p *portal) error {
+	ps.state.Effects.Irrevocably() // a repetition of the statement would close the cursor, which it takes for a new one
 	if p.done {
 		p.cursor = ps.newCursor(nil, ps.state.Memory.NewAccount())
 		p.cursor.noScroll, p.cursor.skipped = true, p.tag.Count
@@ -368,15 +375,10 @@ func (c *cursor) keep() error {
 	return nil
 }
 
-// readRest reads the remaining rows as the role that opened the cursor, because the role that will fetch them is unknown.
+// readRest reads the remaining rows.
 func (c *cursor) readRest() error {
-	s := c.portals.state
-	f := s.Frame
-	f.User, f.UserID, f.Limits = c.opener.User, c.opener.UserID, c.opener.Limits|session.FixedRole
-	return s.Within(f, nil, func() error {
-		defer c.enter()()
-		return c.rows.Materialize()
-	})
+	defer c.enter()()
+	return c.rows.Materialize()
 }
 
 // move executes FETCH or MOVE on the portal's cursor. An error may have consumed a row, so the portal cannot be run afterwards.
@@ -553,6 +555,9 @@ func (ps *portals) closeCursor(st *ast.CloseCursor) error {
 func (ps *portals) drop(p *portal) error {
 	if p.active() {
 		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", p.name)
+	}
+	if p.cursor == nil { // changedSince notices only cursors
+		ps.state.Effects.Irrevocably()
 	}
 	ps.close(p)
 	return nil

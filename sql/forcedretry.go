@@ -3,7 +3,7 @@ package sql
 import "github.com/spanlite/spanlite/kv"
 
 // Real conflicts are rare in tests, so few tests would notice a trace that the first attempt at a statement has left. With the setting
-// spanlite.force_retries, each statement fails once just before its end, as if it had met a conflict. The results must stay the same.
+// spanlite.force_retries, a statement fails once just before its end, as if it had met a conflict. Its result must stay the same.
 
 // forcedRetry describes the statement whose first attempt is going to fail. There is only one at a time. The queries of its functions get
 // their conflicts during its second attempt. Otherwise the cost would double with each level of calls.
@@ -24,7 +24,8 @@ func (r *retrier) armForced(policy retryPolicy, before *beginning) {
 }
 
 // forcedConflict returns the error with which the attempt at a statement must end, or nil. It spares a statement that cannot be repeated,
-// and one that has drawn from a sequence, because its second attempt would get other numbers.
+// and one that has drawn from a sequence, because its second attempt would get other numbers. The queries of their functions are then
+// spared too.
 func (r *retrier) forcedConflict() error {
 	s, f := r.state, &r.forced
 	if f.depth == 0 || f.depth != r.depth || s.Txn.KV == nil || !s.Txn.KV.Open() || s.Txn.CommittedSeparately {

@@ -147,7 +147,7 @@ func (ps *portals) keepUnbound(p *portal, err error) {
 }
 
 // add opens a portal. If its name is taken, add frees the portal's resources and returns an error. This can happen even after a check of the
-// name, because planning and parameters can call functions that open cursors. The end of a transaction must find all its portals.
+// name, because planning and parameters can call functions that open cursors. A replaced portal would outlive its transaction.
 func (ps *portals) add(p *portal) error {
 	if ps.named[p.name] != nil {
 		ps.free(p)
@@ -689,7 +689,7 @@ func (ps *portals) open(p *portal, opt query.OpenOptions) error {
 func (ps *portals) closeIdle() {
 	for _, p := range ps.named {
 		if !p.active() {
-			ps.close(p)
+			_ = ps.drop(p) // it fails only for an active portal
 		}
 	}
 }

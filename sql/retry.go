@@ -147,20 +147,21 @@ type beginning struct {
 type traces struct {
 	currvals query.CurrvalCheckpoint
 	// customs is settings.Set.Created.
-	customs int
-	seed    expr.Seed
+	customs        int
+	seed           expr.Seed
+	unnamedCursors int
 }
 
 // tracesAt returns the present traces, with a checkpoint of currval.
 func (r *retrier) tracesAt(currvals query.CurrvalCheckpoint) traces {
-	return traces{currvals, r.state.Vars.Created(), *r.state.Eval.Seed}
+	return traces{currvals, r.state.Vars.Created(), *r.state.Eval.Seed, r.block.routines.UnnamedCursors}
 }
 
 // removeTraces restores such state. The caller has rolled back the settings.
 func (r *retrier) removeTraces(t traces) {
 	r.block.executor.Currvals().RollbackTo(t.currvals)
 	r.state.Vars.ForgetCreated(t.customs)
-	*r.state.Eval.Seed = t.seed
+	*r.state.Eval.Seed, r.block.routines.UnnamedCursors = t.seed, t.unnamedCursors
 }
 
 func (r *retrier) begin(undoes bool) beginning {

@@ -190,15 +190,16 @@ func (h routineTransaction) Statement(p routine.Plan, run func() error) error {
 				return cmp.Or(err, errOutdated)
 			}
 		}
-		return run()
+		if err := run(); err != nil {
+			return err
+		}
+		return h.retrier.forcedConflict()
 	})
 	if err == errOutdated { // only a new call of the function can plan the query again, so the caller must start over
 		return &kv.RetryError{Reason: kv.RetryPlanOutdated}
 	}
 	return err
 }
-
-func (h routineTransaction) ForcedConflict() error { return h.retrier.forcedConflict() }
 
 // errOutdated ends the attempts at a function's query, because its plan is too old for another snapshot.
 var errOutdated = errors.New("sql: the plan of the query is outdated")
@@ -209,8 +210,8 @@ func (h routineTransaction) MayEnd(commit bool) error {
 		verb = "commit"
 	}
 	switch {
-	case !h.state.MayEndTransaction:
-		return sqlstate.New(sqlstate.InvalidTransactionTermination, "invalid transaction termination")
+	case !h.state.MayEndTransaction, len(h.state.Active) > 0: // a running execution, such as that of a cursor, needs its transaction
+		return routine.ErrAtomic()
 	case len(h.state.Txn.Savepoints) > 0:
 		return sqlstate.New(sqlstate.InvalidTransactionTermination, "cannot %s while a subtransaction is active", verb)
 	}
@@ -223,6 +224,9 @@ func (h routineTransaction) End(commit, chain bool) error {
 	}
 	for _, p := range h.portals.named {
 		if p.cursor != nil && p.cursor.looped && !p.cursor.kept {
+			if p.cursor.run.Plan().Writes() {
+				return routine.ErrLoopWrites()
+			}
 			if err := p.cursor.keep(); err != nil {
 				return err
 			}

@@ -461,6 +461,9 @@ func (a *agent) execute(c *query.Plan, params []types.Datum) (err error) {
 	s, req, p := a.State, a.req, c.Plan
 	last := req.permit.At != 0
 	a.columns = footprintOf(c).result
+	if c.Call && s.MayEndTransaction && p.ProcedureCall() != nil {
+		return a.call(p.ProcedureCall(), params)
+	}
 	if req.digest == nil && a.Executor.IsPoint(c) {
 		a.reply.count, err = a.Executor.RunPoint(c, params, req.text, a, last)
 		return err
@@ -499,6 +502,19 @@ func (a *agent) execute(c *query.Plan, params []types.Datum) (err error) {
 		a.reply.count, err = exec.Run(s.Ctx, p, x, a)
 	}
 	return err
+}
+
+// call runs a CALL without an execution, as the gateway would. Otherwise a COMMIT in the procedure would fail, instead of handing the
+// statement back to the gateway.
+func (a *agent) call(call *plan.PFunc, params []types.Datum) error {
+	result, err := a.Executor.CallProcedure(a.State.EvalContext(params), call)
+	if err != nil || a.columns == nil {
+		return err
+	}
+	b := run.NewBatch(a.columns)
+	b.AppendRow(call.Outputs(result))
+	a.reply.count = 1
+	return a.Rows(b)
 }
 
 // Rows implements exec.Sink.

@@ -12,18 +12,43 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/plpgsql"
 )
 
+// ErrAtomic is the error for COMMIT or ROLLBACK in code that is a part of another statement.
+func ErrAtomic() error {
+	return sqlstate.New(sqlstate.InvalidTransactionTermination, "invalid transaction termination")
+}
+
+// ErrLoopWrites is the error for COMMIT or ROLLBACK in a loop over a statement that changes data.
+func ErrLoopWrites() error {
+	return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot perform transaction commands inside a cursor loop that is not read-only")
+}
+
+// mayEnd returns an error if the running code may not execute COMMIT or ROLLBACK.
+func (r *Runner) mayEnd(commit bool) error {
+	if r.executing > 0 {
+		return ErrAtomic()
+	}
+	return r.host.MayEnd(commit)
+}
+
 // endTransaction executes COMMIT and ROLLBACK. The next transaction begins at once.
+//
+// The running loops first read their remaining rows. The suspended query of a set function must run only in the frame of this function,
+// which has its role and its settings. So it is left to the query that has called the function.
 func (x *interpreter) endTransaction(st *plpgsql.EndTransaction) error {
-	if err := x.host.MayEnd(st.Commit); err != nil {
+	if err := x.mayEnd(st.Commit); err != nil {
 		return err
 	}
-	for _, rows := range x.suspended {
+	for _, rows := range slices.Clone(x.suspended) { // a set function leaves the list when it ends
+		if !rows.ofLoop {
+			continue
+		}
 		if rows.writes() {
-			return sqlstate.New(sqlstate.ObjectNotInPrereqState, "cannot perform transaction commands inside a cursor loop that is not read-only")
+			return ErrLoopWrites()
 		}
 		if err := rows.detach(); err != nil {
 			return err
 		}
+		x.forgetSuspended(rows) // the loop no longer uses its tables
 	}
 	x.simple = expr.EvalContext{}
 	return x.host.End(st.Commit, st.Chain)
@@ -102,7 +127,8 @@ func (x *interpreter) targetOf(arg ast.Expr) (t plpgsql.Target, ok bool) {
 		for _, field := range arg.Parts[1:] {
 			t.Path = append(t.Path, plpgsql.Step{Field: field})
 		}
-		return t, x.named(arg.Parts[:1]) != nil || x.named(arg.Parts[:min(2, len(arg.Parts))]) != nil
+		labelled := len(arg.Parts) > 1 && x.named(arg.Parts[:2]) != nil
+		return t, labelled || x.named(arg.Parts[:1]) != nil
 	}
 	return t, false
 }

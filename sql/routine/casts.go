@@ -49,12 +49,13 @@ func (x *interpreter) userCast(d types.Datum, from, to *types.T) (types.Datum, e
 	if err != nil {
 		return types.Null, err
 	}
+	var converted types.Datum // a second attempt needs d again
 	err = x.asQuery(x.volatile(), p, func() (err error) {
-		d, err = x.runCast(x.ec, p, d)
+		converted, err = x.runCast(x.ec, p, d)
 		return err
 	})
 	if err != nil {
 		return types.Null, err
 	}
-	return x.convert(d, to.WithTypmod(-1), to)
+	return x.convert(converted, to.WithTypmod(-1), to)
 }

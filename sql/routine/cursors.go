@@ -64,11 +64,11 @@ func errNoCursor(st ast.Statement) error {
 	return sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", st.Tag())
 }
 
-// cursorName returns the name in a cursor variable, or an unused name if the variable has none.
+// cursorName returns the name in a cursor variable, or an unused name if the variable is NULL or empty.
 func (r *Runner) cursorName(v *variable) string {
 	for v.value.IsNull() || v.value.Str() == "" {
-		r.unnamedCursors++
-		if name := fmt.Sprintf("<unnamed portal %d>", r.unnamedCursors); !r.host.CursorExists(name) {
+		r.UnnamedCursors++
+		if name := fmt.Sprintf("<unnamed portal %d>", r.UnnamedCursors); !r.host.CursorExists(name) {
 			return name
 		}
 	}

@@ -106,8 +106,6 @@ type Transaction interface {
 	// Statement calls run to execute a query of a volatile routine. At READ COMMITTED, it first takes a new snapshot. If that turns out to
 	// be too old, Statement calls run again. It undoes the effects of the first call.
 	Statement(p Plan, run func() error) error
-	// ForcedConflict is the last step of such a run. It returns an error only if the setting spanlite.force_retries is on.
-	ForcedConflict() error
 
 	// Begin starts a subtransaction. An error belongs to an earlier statement.
 	Begin() (Subtransaction, error)

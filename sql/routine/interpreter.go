@@ -81,7 +81,7 @@ type interpreter struct {
 	steps uint
 	// mem accounts for large values of variables. It is nil until a variable has such a value.
 	mem *memory.Account
-	// line and doing are the line and the kind of the current statement, for the context of errors.
+	// line and doing are the line and the kind of the current statement or step, for the context of errors.
 	line  int
 	doing string
 }
@@ -187,7 +187,8 @@ func (r *Runner) interpret(ec *expr.EvalContext, c *expr.Call, f *catalog.Functi
 		}
 		x.outputs = append(x.outputs, v)
 	}
-	if x.params = len(x.vars); f.Result.IsPolymorphic() && len(x.outputs) == 0 {
+	x.params = len(x.vars)
+	if f.Result.IsPolymorphic() && len(x.outputs) == 0 {
 		x.vars = append(x.vars, binding{"$0", "", &variable{declared: "$0", t: c.T}})
 	}
 	for _, v := range x.vars {

@@ -193,6 +193,7 @@ func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum)
 	}
 	d := types.Null
 	rows, err := x.start(p, q.AST, Arguments{Values: params}, func(rows *source) error {
+		d = types.Null // an earlier attempt may have found a row
 		row, err := rows.next()
 		if err != nil || row == nil {
 			return err
@@ -387,25 +388,29 @@ func (x *interpreter) start(p Plan, st ast.Statement, args Arguments, read func(
 // query starts a plan, and calls read. The query may start over until read returns, so read may be called several times. It must take
 // all rows that the routine needs, or suspend the query. The caller must close the result.
 func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, args Arguments, read func(*source) error) (rows *source, _ error) {
+	discard := func() {
+		if rows != nil {
+			rows.close()
+			rows = nil
+		}
+	}
 	err := r.asQuery(volatile, p, func() (err error) {
+		discard() // an attempt can also fail after this function has returned
 		rows = &source{host: r.host, columns: fieldsOf(p.Physical()), mem: r.host.Memory().NewAccount()}
 		x, leave := r.host.ExecContext(ec, p, args, rows.mem)
 		defer leave()
 		if rows.cursor, err = exec.Open(ec.Ctx, p.Physical(), x); err == nil {
 			err = read(rows)
 		}
-		if err == nil && volatile {
-			err = r.host.ForcedConflict()
-		}
 		if err != nil {
-			rows.close()
+			discard()
 		}
 		return err
 	})
 	if err != nil {
-		return nil, err
+		discard()
 	}
-	return rows, nil
+	return rows, err
 }
 
 func fieldsOf(p *plan.Physical) []types.Field {
@@ -447,6 +452,8 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 
 // executeOne is like perform for one statement of a dynamic text.
 func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (_ int64, err error) {
+	x.executing++
+	defer func() { x.executing-- }()
 	if execute, ok := st.AST.(*ast.Execute); ok {
 		if st, args, err = x.prepared(execute); err != nil {
 			return 0, err

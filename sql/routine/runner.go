@@ -23,8 +23,10 @@ type Runner struct {
 	running *interpreter
 	// suspended has the queries of the running loops and set functions.
 	suspended []*source
-	// unnamedCursors counts the cursors that were opened without a name.
-	unnamedCursors int
+	// executing counts the running statements of EXECUTE. They cannot end the transaction.
+	executing int
+	// UnnamedCursors counts the cursors that were opened without a name. The session restores it before it repeats work.
+	UnnamedCursors int
 }
 
 // caches has what a Runner keeps between calls. Each map has at most cacheMax entries.
@@ -244,8 +246,12 @@ func (r *Runner) Suspended() (plans []*plan.Physical) {
 
 // endSuspended closes an element of r.suspended.
 func (r *Runner) endSuspended(rows *source) {
-	r.suspended = slices.DeleteFunc(r.suspended, func(other *source) bool { return other == rows })
+	r.forgetSuspended(rows)
 	rows.close()
+}
+
+func (r *Runner) forgetSuspended(rows *source) {
+	r.suspended = slices.DeleteFunc(r.suspended, func(other *source) bool { return other == rows })
 }
 
 // rowOfNulls replaces NULL of a row type by a row whose fields are NULL, as RETURN NEXT does in PostgreSQL.

@@ -16,6 +16,8 @@ type source struct {
 	cursor  *exec.Cursor
 	mem     *memory.Account
 	columns []types.Field
+	// ofLoop means that a FOR loop reads the rows.
+	ofLoop bool
 	// withoutResult is the statement if it returns no rows, such as an INSERT without RETURNING. Otherwise it is nil.
 	withoutResult ast.Statement
 	// The next rows are those of ahead, then those of batch from position at, and then those of cursor.

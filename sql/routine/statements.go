@@ -237,14 +237,14 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	x.shareArrays()
 	first, later := loopRowsFirst, loopRows
-	if x.host.MayEnd(true) == nil { // PostgreSQL reads no row early where the loop could commit
+	if x.mayEnd(true) == nil { // PostgreSQL reads no row early where the loop could commit
 		first, later = 1, 1
 	}
 	rows, err := x.open(&st.Query, func(rows *source) error { return rows.readAndSuspend(first, x.volatile()) })
 	if err != nil {
 		return flow{}, err
 	}
-	x.suspended = append(x.suspended, rows)
+	rows.ofLoop, x.suspended = true, append(x.suspended, rows)
 	defer x.endSuspended(rows)
 	if rows.withoutResult != nil {
 		return flow{}, errNoCursor(rows.withoutResult)
@@ -695,7 +695,8 @@ func (x *interpreter) raise(st *plpgsql.Raise) error {
 		}
 		switch o.Name {
 		case "errcode":
-			if condition, e.Code = text, sqlstate.Code(text); !plpgsql.IsStateCode(text) {
+			condition, e.Code = text, sqlstate.Code(text)
+			if !plpgsql.IsStateCode(text) {
 				codes := sqlstate.Conditions(text)
 				if codes == nil {
 					return sqlstate.New(sqlstate.UndefinedObject, "unrecognized exception condition \"%s\"", text)

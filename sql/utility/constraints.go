@@ -76,7 +76,7 @@ func (u *Runner) constraintsNamed(name ast.ObjectName, defers bool) ([]catalog.I
 	}
 	for _, sc := range schemas {
 		var oids []catalog.ID
-		found, fixed := false, false
+		found, allDeferrable := false, true
 		for t := range catalog.Referring[*catalog.Table](coll, sc.ID) {
 			if t.Schema != sc.ID {
 				continue
@@ -85,7 +85,8 @@ func (u *Runner) constraintsNamed(name ast.ObjectName, defers bool) ([]catalog.I
 				if constraint != name.Name {
 					return
 				}
-				if found, fixed = true, fixed || !deferrable; deferrable {
+				found, allDeferrable = true, allDeferrable && deferrable
+				if deferrable {
 					oids = append(oids, oid)
 				}
 			}
@@ -116,7 +117,7 @@ func (u *Runner) constraintsNamed(name ast.ObjectName, defers bool) ([]catalog.I
 				}
 			}
 		}
-		if fixed && defers {
+		if defers && !allDeferrable {
 			return nil, sqlstate.New(sqlstate.WrongObjectType, "constraint %q is not deferrable", name.Name)
 		}
 		if found {

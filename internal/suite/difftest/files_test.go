@@ -26,7 +26,7 @@ type variant struct {
 	remote bool
 	// spills makes each transaction spill after a few keys.
 	spills bool
-	// retries repeats each statement once, as after a conflict.
+	// retries repeats most statements once, as after a conflict.
 	retries bool
 }
 
@@ -209,21 +209,20 @@ func runVariants(t *testing.T, server func(string) *pgconn.Config, path string, 
 	postgres := emptyPostgres(t, server)
 	var runs []*fileRun
 	for _, v := range variants {
-		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), how: v.how, remote: v.remote, spills: v.spills, retries: v.retries})
+		runs = append(runs, &fileRun{pair: newIsolatedPair(t, postgres, v), variant: v})
 	}
 	return runTogether(t, path, runs...)
 }
 
 // runFile runs the statements of a file on both servers of a pair.
 func runFile(t *testing.T, p *pair, path string, how protocol) {
-	runTogether(t, path, &fileRun{pair: p, how: how})
+	runTogether(t, path, &fileRun{pair: p, variant: variant{how: how, general: p.general}})
 }
 
 // fileRun is the comparison of one Spanlite with PostgreSQL on a file.
 type fileRun struct {
 	*pair
-	how                     protocol
-	remote, spills, retries bool
+	variant variant
 	// reported counts the differences of each template.
 	reported map[int]int
 	// expected has, for each template with @differs, the complaint if none of its statements differs.
@@ -245,7 +244,7 @@ func runTogether(t *testing.T, path string, runs ...*fileRun) string {
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), statementTimeout)
 		defer cancel()
-		want := runs[0].postgres.run(ctx, s.sql, runs[0].how)
+		want := runs[0].postgres.run(ctx, s.sql, runs[0].variant.how)
 		for _, r := range runs {
 			r.note(t, path, s, r.difference(t.Context(), s, want))
 		}
@@ -273,14 +272,14 @@ func (r *fileRun) difference(ctx context.Context, s statement, want answer) stri
 		r.spanlite.run(ctx, "set spanlite.fast_paths = on", simple)
 		defer r.spanlite.run(ctx, "reset spanlite.fast_paths", simple)
 	}
-	d := compare(s.sql, want, r.spanlite.run(bounded, s.sql, r.how))
+	d := compare(s.sql, want, r.spanlite.run(bounded, s.sql, r.variant.how))
 	switch {
-	case d != "" || r.remote || r.spills || r.retries:
-	case r.how == extended && repeatable.MatchString(s.sql):
+	case d != "" || r.variant.remote || r.variant.spills || r.variant.retries:
+	case r.variant.how == extended && repeatable.MatchString(s.sql):
 		if d = r.differ(ctx, s.sql, binary); d != "" {
 			d = "binary " + d
 		}
-	case r.how == simple && !r.general && want.err == nil && s.differs == "" && !s.direct:
+	case r.variant.how == simple && !r.general && want.err == nil && s.differs == "" && !s.direct:
 		d = r.otherWays(ctx, s.sql)
 	}
 	return d
@@ -292,7 +291,7 @@ const reportsPerTemplate = 3
 // note judges the difference d of a statement, which is empty if the answers agree.
 func (r *fileRun) note(t *testing.T, path string, s statement, d string) {
 	where := func() string {
-		return fmt.Sprintf("%s:%d (%s)", path, s.line, variant{r.how, r.general, r.remote, r.spills, r.retries})
+		return fmt.Sprintf("%s:%d (%s)", path, s.line, r.variant)
 	}
 	switch {
 	case s.differs != "" && d != "":

@@ -74,7 +74,7 @@ func TestTemporaryFiles(t *testing.T) {
 		f, how := files[seed%n], []protocol{simple, extended}[seed/n%2]
 		t.Logf("%s, one of %d files, with the %s protocol", f.path, n, how)
 		p := pairForFile(t, oracles)
-		run := &fileRun{pair: p, how: how, reported: map[int]int{}}
+		run := &fileRun{pair: p, variant: variant{how: how}, reported: map[int]int{}}
 		for _, s := range f.statements {
 			ctx, cancel := context.WithTimeout(t.Context(), statementTimeout)
 			s.sql = asTemporary(s.sql)

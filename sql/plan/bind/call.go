@@ -314,7 +314,8 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 		target.aggKeys = make(map[string]plan.ColID)
 	}
 	volatile := false
-	if ac.EachExpr(func(e expr.Expr) { volatile = volatile || expr.Immovable.In(e) }); !volatile {
+	ac.EachExpr(func(e expr.Expr) { volatile = volatile || expr.Immovable.In(e) })
+	if !volatile {
 		target.aggKeys[key] = id
 	}
 	target.aggs = append(target.aggs, plan.AggItem{ID: id, Call: ac})

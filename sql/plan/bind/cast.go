@@ -59,15 +59,6 @@ func CastTo(e ast.Expr, t *types.T) ast.Expr {
 	return &ast.Cast{Pos: e.Position(), X: e, Type: storedtree.TypeName(t)}
 }
 
-// LiteralType returns the type that a literal gets before its assignment to the type t. A cast to t itself would cut a text that the
-// assignment refuses. Only an interval needs its modifier at once, because the modifier changes the meaning of the literal.
-func LiteralType(t *types.T) *types.T {
-	if t = t.Basic(); t.OID == types.OIDInterval {
-		return t
-	}
-	return t.WithTypmod(-1)
-}
-
 // userCast returns x, converted by a user-defined cast to the type to, or to a domain over its target type. method and function are
 // those of catalog.Cast.
 func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *types.T, context types.CastContext) (expr.Expr, error) {
@@ -127,6 +118,9 @@ func (b *binder) assignArgument(arg ast.Expr, to *types.T, n int) (expr.Expr, er
 	x, err := b.expr(arg)
 	if err != nil {
 		return nil, err
+	}
+	if b.descends(x.Type(), to) {
+		return expr.NewRowCast(x, to), nil
 	}
 	y, ok, err := expr.Coerce(b.s, x, to, types.CastAssignment)
 	if err == nil && !ok {

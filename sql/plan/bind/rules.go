@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/storedtree"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -462,10 +463,7 @@ func severalRows(pc *Context, s *ast.Insert, v *ast.Values) *ast.Select {
 				if len(s.Columns) > 0 {
 					t = PartType(t, s.Columns[i].Indirection)
 				}
-				e, err := pc.Parser.ParseExpr("NULL::" + LiteralType(t).String())
-				if cast, ok := e.(*ast.Cast); ok && err == nil {
-					return cast.Type
-				}
+				return storedtree.TypeName(t.Basic()) // a cast to a domain could cut a text
 			}
 		}
 		return nil

@@ -198,14 +198,17 @@ func PositionOfFirst[N ast.Expr](tree any) int {
 	return int(at)
 }
 
-// WithType returns e as a value of type t if it is a literal that has no type. Otherwise it would become a text.
+// WithType gives a type to e if it is a literal that has none, before its assignment to the type t. Otherwise it would become a text.
+// The type has no modifier and is no domain, because such a cast would cut a text that the assignment refuses.
 func (x *Txn) WithType(e ast.Expr, t *types.T) (ast.Expr, error) {
-	switch e.(type) {
-	case *ast.Null, *ast.String:
-		as, err := x.ParseType(bind.LiteralType(t).String())
-		return &ast.Cast{Pos: e.Position(), X: e, Type: as}, err
+	if !ast.Is[*ast.Null](e) && !ast.Is[*ast.String](e) {
+		return e, nil
 	}
-	return e, nil
+	if t = t.Basic().ForInput(); t.Typmod < 0 {
+		return bind.CastTo(e, t), nil
+	}
+	interval, err := x.ParseType(t.String())
+	return &ast.Cast{Pos: e.Position(), X: e, Type: interval}, err
 }
 
 // ColumnIn returns a reference to a column in an expression that may have none, or nil. References in subqueries do not count.

@@ -88,3 +88,9 @@ create function opens(c refcursor) returns int language plpgsql as $$begin open 
 do $$declare c cursor (n int) for select n; begin c := 'twice'; open c(opens('twice')); end$$;
 do $$declare c refcursor := 'twice'; begin open c for execute 'select ' || opens(c); end$$;
 close twice;
+
+-- A repeated conversion begins with the same value.
+create function to_names(int) returns names language plpgsql as $$begin return row($1::text, 'b'::text); end$$;
+create cast (int as names) with function to_names as assignment;
+create function converted() returns names language plpgsql as $$declare n names; i int := 7; begin n := i; return n; end$$;
+select converted();

@@ -85,3 +85,21 @@ create extension hstore;
 create view pairs as select k, skeys('a=>1, b=>2') from plain;
 delete from pairs;
 select count(*) from plain;
+
+-- EXECUTE converts the row of a child table.
+create table heir (extra int) inherits (plain);
+prepare of_plain(plain) as select $1;
+execute of_plain(row(1, 2)::heir);
+
+-- A literal for a domain needs no privilege on the schema of the base type.
+create schema hidden;
+create type hidden.level as enum ('low');
+create domain level as hidden.level;
+create role corner_owner;
+grant create on schema public to corner_owner;
+set role corner_owner;
+create table levels (l level, i interval);
+insert into levels values ('low');
+alter table levels alter l type level using 'low', alter i type interval hour using '5';
+table levels;
+reset role;
