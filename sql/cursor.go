@@ -597,7 +597,8 @@ func (ps *portals) Cursors(emit func(system.Cursor) error) error {
 // PreparedStatements implements host.Portals.
 func (ps *portals) PreparedStatements(emit func(system.PreparedStatement) error) error {
 	for _, ps := range ps.prepared.named {
-		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions, CustomPlans: ps.custom}
+		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions}
+		out.CustomPlans = min(ps.custom, ps.executions) // a repeated execution can have several plans
 		if ps.fromSQL {
 			out.Statement = ps.source
 		}

@@ -100,7 +100,10 @@ func (s *Session) retryPolicy(p *portal, rowsMax int64, x execution) retryPolicy
 	later := !s.state.IsFirst()
 	if p.compiled == nil {
 		query := is(p.stmt.AST, runsQuery)
-		return retryPolicy{newSnapshot: query, undoes: query && later, newTxn: query || is(p.stmt.AST, repeatable), alone: x.alone}
+		return retryPolicy{
+			newSnapshot: query, undoes: query && later, newTxn: query || is(p.stmt.AST, repeatable), alone: x.alone,
+			unlocks: x.alone && utilityOf(p.stmt.AST) == schemaChange,
+		}
 	}
 	mayCommit := p.compiled.Call && !s.state.Txn.InBlock() // a savepoint would prevent this
 	undoes := later && session.MayWrite(p.compiled.Plan) && !mayCommit && !(s.isPoint(p, rowsMax) && p.compiled.EndsWithWrite())

@@ -50,6 +50,9 @@ type retryPolicy struct {
 	newSnapshot, undoes bool
 	// newTxn lets the transaction restart if this is its first statement. alone is execution.alone.
 	newTxn, alone bool
+	// unlocks makes such a restart release the locks of the transaction. A schema change needs this, because it may use further
+	// transactions, which would wait for these locks forever.
+	unlocks bool
 	// nested means that a function or a trigger runs the statement.
 	nested bool
 }
@@ -87,6 +90,9 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 			return err
 		}
 		r.block.portals.closeSince(before.cursors)
+		if t := r.state.Txn.KV; policy.unlocks && t != nil {
+			t.Rollback(r.state.Ctx)
+		}
 		if err := r.restart(err, attempt); err != nil {
 			return err
 		}
@@ -260,6 +266,9 @@ func (r *retrier) restart(cause error, attempt int) error {
 func (r *retrier) reset(cause error) error {
 	s, t := r.state, &r.state.Txn
 	r.recorder.AuditEnd(false)
+	if t.Catalog.HasChanges() {
+		r.block.routines.Forget()
+	}
 	t.Catalog.Release()
 	t.Deferred.Reset()
 	r.notifications.RollbackTo(notify.Mark{})
