@@ -88,7 +88,7 @@ func (c *conn) serve() {
 	defer func() { c.nc.Close() }()
 	defer func() {
 		if s := c.session.Load(); s != nil {
-			s.Close()
+			guard.Log(c.log, guard.Run(func() error { s.Close(); return nil }), "the end of a session")
 		}
 	}()
 	err := guard.Run(func() error {

@@ -281,7 +281,7 @@ func (ps *portals) cursorNamed(name string) (*portal, error) {
 		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
 	case p.cursor != nil:
 		return p, nil
-	case p.failed || p.columns == nil || p.compiled == nil:
+	case p.executing || p.failed || p.columns == nil || p.compiled == nil:
 		return nil, errCannotRun(p)
 	}
 	return p, ps.becomeCursor(p)
@@ -383,10 +383,7 @@ func (c *cursor) readRest() error {
 
 // move executes FETCH or MOVE on the portal's cursor. An error may have consumed a row, so the portal cannot be run afterwards.
 func (p *portal) move(st *ast.Fetch, emit func(types.Row) error) error {
-	if p.cursor.active {
-		return sqlstate.New(sqlstate.ObjectInUse, "the cursor is being read")
-	}
-	if p.failed {
+	if p.cursor == nil || p.failed || p.cursor.active {
 		return errCannotRun(p)
 	}
 	if err := p.cursor.checkPlan(); err != nil {
@@ -541,23 +538,28 @@ func (ps *portals) hold(list []*portal) (err error) {
 // closeCursor executes CLOSE. CLOSE ALL skips the portals that are running.
 func (ps *portals) closeCursor(st *ast.CloseCursor) error {
 	if st.Name == "" {
-		ps.closeIdle()
-		return nil
+		return ps.closeIdle()
 	}
-	p := ps.named[st.Name]
+	return ps.dropNamed(st.Name)
+}
+
+func (ps *portals) dropNamed(name string) error {
+	p := ps.named[name]
 	if p == nil {
-		return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", st.Name)
+		return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
 	}
 	return ps.drop(p)
 }
 
-// drop closes a portal at the request of a statement. It fails if the statement is a part of the portal's own execution.
+// drop closes a portal at the request of a statement. It fails if the statement is a part of the portal's own execution, or of its loop.
 func (ps *portals) drop(p *portal) error {
 	if p.active() {
 		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop active portal \"%s\"", p.name)
 	}
 	if p.cursor == nil { // changedSince notices only cursors
 		ps.state.Effects.Irrevocably()
+	} else if p.cursor.looped {
+		return sqlstate.New(sqlstate.InvalidCursorState, "cannot drop pinned portal \"%s\"", p.name)
 	}
 	ps.close(p)
 	return nil
@@ -597,8 +599,7 @@ func (ps *portals) Cursors(emit func(system.Cursor) error) error {
 // PreparedStatements implements host.Portals.
 func (ps *portals) PreparedStatements(emit func(system.PreparedStatement) error) error {
 	for _, ps := range ps.prepared.named {
-		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions}
-		out.CustomPlans = min(ps.custom, ps.executions) // a repeated execution can have several plans
+		out := system.PreparedStatement{Name: ps.name, Statement: ps.text, FromSQL: ps.fromSQL, PreparedAt: ps.at, Executions: ps.executions, CustomPlans: ps.custom}
 		if ps.fromSQL {
 			out.Statement = ps.source
 		}

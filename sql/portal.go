@@ -64,7 +64,7 @@ type portal struct {
 	startErr error
 	// run is the execution, or nil if it has not started.
 	run *running
-	// executing is set while an Execute message runs the portal.
+	// executing is set while an Execute message runs the portal, or start opens it. Its own functions must not fetch or close it.
 	executing bool
 	// done means that the portal has finished. tag is its command tag.
 	done bool
@@ -667,6 +667,8 @@ func (p *portal) awaitsSnapshot() bool {
 // start opens the execution of a portal, and suspends it before its first row.
 func (ps *portals) start(p *portal) (err error) {
 	defer guard.Values(&err)
+	p.executing = true // planning and Suspend can call functions
+	defer func() { p.executing = false }()
 	if err := ps.enter(p, false); err != nil {
 		return err
 	}
@@ -685,13 +687,14 @@ func (ps *portals) open(p *portal, opt query.OpenOptions) error {
 	return err
 }
 
-// closeIdle closes the named portals that are not running.
-func (ps *portals) closeIdle() {
+// closeIdle closes the named portals that are not running. It fails only within a loop over a cursor.
+func (ps *portals) closeIdle() (err error) {
 	for _, p := range ps.named {
 		if !p.active() {
-			_ = ps.drop(p) // it fails only for an active portal
+			err = cmp.Or(err, ps.drop(p))
 		}
 	}
+	return err
 }
 
 // active reports whether the present statement is the portal's own, or one of a function that it calls.

@@ -272,6 +272,8 @@ func (h routineCursors) Cursor(name string) (routine.Cursor, error) {
 	return routineCursor{h.portals, p}, err
 }
 
+func (h routineCursors) CloseCursor(name string) error { return h.dropNamed(name) }
+
 // routineCursor implements routine.Cursor.
 type routineCursor struct {
 	portals *portals
@@ -279,8 +281,7 @@ type routineCursor struct {
 }
 
 func (c routineCursor) Name() string           { return c.p.name }
-func (c routineCursor) Open() bool             { return c.p.cursor != nil }
-func (c routineCursor) Close() error           { return c.portals.drop(c.p) }
+func (c routineCursor) EndLoop()               { c.portals.close(c.p) }
 func (c routineCursor) Columns() []types.Field { return fieldsOf(c.p.columns) }
 
 func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {

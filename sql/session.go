@@ -14,6 +14,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr/sysfunc"
+	"github.com/spanlite/spanlite/sql/guard"
 	"github.com/spanlite/spanlite/sql/host"
 	"github.com/spanlite/spanlite/sql/notify"
 	"github.com/spanlite/spanlite/sql/observe"
@@ -199,7 +200,7 @@ func (o *scope) Swap() {
 }
 
 func (o *scope) Release() {
-	o.s.portals.closeIdle()
+	_ = o.s.portals.closeIdle() // no loop is running
 	o.s.advisory.ReleaseTxn(0)
 }
 
@@ -209,7 +210,9 @@ func (s *Session) Close() {
 		return
 	}
 	s.state.Closed = true
-	s.portals.each(s.portals.close)
+	s.portals.each(func(p *portal) { // a panic may have damaged an execution, and the transaction must end nevertheless
+		guard.Log(s.state.Node.Logger, guard.Run(func() error { s.portals.close(p); return nil }), "the end of a portal")
+	})
 	s.state.Ctx.Begin(closeTimeout, session.ErrSessionClosed)
 	if s.state.Txn.Block != session.BlockNone || s.state.Txn.KV != nil {
 		s.block.abort()

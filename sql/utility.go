@@ -280,7 +280,7 @@ func (s *Session) discard(what string) error {
 		if !s.state.Txn.RunAlone() {
 			return sqlstate.New(sqlstate.ActiveSQLTransaction, "DISCARD ALL cannot run inside a transaction block")
 		}
-		s.portals.closeIdle()
+		_ = s.portals.closeIdle() // no loop is running
 		if err := s.variables.DiscardAll(); err != nil {
 			return err
 		}

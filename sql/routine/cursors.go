@@ -137,9 +137,9 @@ func (x *interpreter) cursorStatement(st plpgsql.Stmt) (flow, error) {
 		return flow{}, x.fetch(st)
 	case *plpgsql.Close:
 		x.doing = "CLOSE"
-		c, err := x.cursorOf(st.Variable)
+		name, err := x.nameIn(st.Variable)
 		if err == nil {
-			err = c.Close()
+			err = x.host.CloseCursor(name)
 		}
 		return flow{}, err
 	case *plpgsql.ForCursor:
@@ -164,21 +164,25 @@ func (x *interpreter) cursorVariable(name string) (*variable, error) {
 	return v, err
 }
 
-// cursorOf returns the cursor whose name is the value of a variable.
-func (x *interpreter) cursorOf(name string) (Cursor, error) {
-	v, err := x.cursorVariable(name)
+// nameIn returns the name of the cursor that is the value of a variable.
+func (x *interpreter) nameIn(variable string) (string, error) {
+	v, err := x.cursorVariable(variable)
 	if err != nil {
-		return nil, err
+		return "", err
 	}
 	if v.value.IsNull() {
-		return nil, sqlstate.New(sqlstate.NullValueNotAllowed, "cursor variable \"%s\" is null", name)
+		return "", sqlstate.New(sqlstate.NullValueNotAllowed, "cursor variable \"%s\" is null", variable)
 	}
-	return x.host.Cursor(v.value.Str())
+	return v.value.Str(), nil
 }
 
 // fetch executes FETCH and MOVE.
 func (x *interpreter) fetch(st *plpgsql.Fetch) error {
-	c, err := x.cursorOf(st.Variable)
+	name, err := x.nameIn(st.Variable)
+	if err != nil {
+		return err
+	}
+	c, err := x.host.Cursor(name)
 	if err != nil {
 		return err
 	}
@@ -225,7 +229,7 @@ func (x *interpreter) forCursor(st *plpgsql.ForCursor) (flow, error) {
 		return flow{}, err
 	}
 	defer func() {
-		_ = c.Close() // the loop is not a part of the query
+		c.EndLoop()
 		if unnamed {
 			v.value = types.Null
 		}
@@ -235,9 +239,6 @@ func (x *interpreter) forCursor(st *plpgsql.ForCursor) (flow, error) {
 	defer func() { x.vars = x.vars[:outer] }()
 	row, columns := []plpgsql.Target{{Variable: st.Row}}, c.Columns()
 	return x.forLoop(st.Label, func() (bool, error) {
-		if !c.Open() {
-			return false, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", c.Name())
-		}
 		more := false
 		err := c.Move(&ast.Fetch{Count: 1}, func(r types.Row) error {
 			more = true

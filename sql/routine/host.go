@@ -131,6 +131,8 @@ type Cursors interface {
 	OpenCursor(c *NewCursor) (Cursor, error)
 	// Cursor returns the cursor with the name.
 	Cursor(name string) (Cursor, error)
+	// CloseCursor fails if the caller is a function of the cursor's own query, or if a loop reads the cursor.
+	CloseCursor(name string) error
 }
 
 // NewCursor describes a cursor to open.
@@ -150,9 +152,8 @@ type Cursor interface {
 	Columns() []types.Field
 	// Move executes FETCH or MOVE, and calls emit for each row. A row may contain additional values after its columns.
 	Move(st *ast.Fetch, emit func(types.Row) error) error
-	Open() bool
-	// Close fails if the caller is a function of the cursor's own query.
-	Close() error
+	// EndLoop closes the cursor of a loop.
+	EndLoop()
 }
 
 // Binder says how a statement of a routine is bound. Unlike a closure, it needs no allocation for each execution.

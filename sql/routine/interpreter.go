@@ -71,6 +71,8 @@ type interpreter struct {
 	caller *interpreter
 	// trigger means that the routine is a trigger function, which may return NULL.
 	trigger bool
+	// mayCommit means that the routine was called where it may end the transaction.
+	mayCommit bool
 	// handled is the error whose handler is running.
 	handled *sqlstate.Error
 	// simple is the context for expressions that read no table. Its Ctx is nil until one needs it. values are the variables of the current
@@ -276,6 +278,7 @@ func (x *interpreter) run() (types.Datum, error) {
 			x.mem.Close()
 		}
 	}()
+	x.mayCommit = (x.function == nil || x.function.Procedure) && x.mayEnd(true) == nil
 	x.found = variable{declared: "found", t: types.Bool, value: types.NewBool(false)}
 	x.vars = append(x.vars, binding{"found", "", &x.found})
 	if x.function != nil { // its name qualifies the parameters and the special variables

@@ -114,6 +114,7 @@ func (r *source) readAhead(n int) error {
 	if r.cursor == nil {
 		return nil
 	}
+	r.host.UpdateNested(r.cursor.Eval())
 	if r.isPure() {
 		n = 1
 	}
@@ -170,6 +171,7 @@ func (r *source) detach() error {
 		return nil
 	}
 	r.unread()
+	r.host.UpdateNested(r.cursor.Eval())
 	return r.cursor.Detach()
 }
 

@@ -237,7 +237,7 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	x.shareArrays()
 	first, later := loopRowsFirst, loopRows
-	if x.mayEnd(true) == nil { // PostgreSQL reads no row early where the loop could commit
+	if x.mayCommit { // PostgreSQL reads no row early where the loop could commit
 		first, later = 1, 1
 	}
 	rows, err := x.open(&st.Query, func(rows *source) error { return rows.readAndSuspend(first, x.volatile()) })

@@ -274,6 +274,8 @@ func (r *fileRun) difference(ctx context.Context, s statement, want answer) stri
 	}
 	d := compare(s.sql, want, r.spanlite.run(bounded, s.sql, r.variant.how))
 	switch {
+	case r.variant.retries && strings.Contains(s.sql, "custom_plans"): // these statistics count attempts
+		return ""
 	case d != "" || r.variant.remote || r.variant.spills || r.variant.retries:
 	case r.variant.how == extended && repeatable.MatchString(s.sql):
 		if d = r.differ(ctx, s.sql, binary); d != "" {

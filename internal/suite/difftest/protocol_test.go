@@ -125,6 +125,22 @@ func TestCursorStartsPipeline(t *testing.T) {
 	require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("", steps)))
 }
 
+// TestFunctionsUsePortals lets a function move or close a portal: the one that runs the function, and another one in a repeated statement.
+func TestFunctionsUsePortals(t *testing.T) {
+	p := newPair(t, "used_portals")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("used_portals")), newPeer(t, p.spanlite, shared.spanlite("used_portals"))
+	query := func(text string) protocolStep { return send(&pgproto3.Query{String: text}) }
+	for _, use := range []string{"move c", "close c"} {
+		begin := query("begin isolation level read committed; create function uses(c refcursor) returns int language plpgsql as 'begin " + use + "; return 1; end'")
+		for _, steps := range [][]protocolStep{
+			{begin, bindPortal("select uses('p'), id from t"), send(&pgproto3.Execute{Portal: "p"}, &pgproto3.Sync{}), query("rollback")},
+			{begin, bindPortal("select id from t order by id"), query("select uses('p')"), query("fetch all p"), query("rollback")},
+		} {
+			require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("set spanlite.force_retries = on", steps)), describeSteps(steps))
+		}
+	}
+}
+
 // TestStatementsBetweenBindAndExecute shows that a bound query does not see the later writes of its transaction, and takes no row or
 // advisory locks before its Execute.
 func TestStatementsBetweenBindAndExecute(t *testing.T) {

@@ -134,6 +134,7 @@ func Create(x *change.Txn, stmt *ast.CreateView) error {
 	if stmt.Query.AsOf != nil {
 		return sqlstate.Unsupported("AS OF SYSTEM TIME in a view")
 	}
+	stmt = new(*stmt) // the original may run again
 	if stmt.Recursive {
 		stmt.Query = recursiveView(stmt)
 	}

@@ -60,3 +60,22 @@ reset role;
 
 -- After COMMIT, a loop no longer uses its table.
 do $$declare r record; begin for r in select * from t order by id loop commit; truncate t; raise notice '%', r; end loop; end$$;
+insert into t select g, g from generate_series(1, 3) g;
+
+-- A handler does not make a loop read ahead.
+do $$declare r record; begin for r in select logs(id) from t loop exit; end loop; exception when division_by_zero then null; end$$;
+delete from log returning *;
+
+-- The query of a loop follows the role.
+do $$declare r record; begin for r in select current_user = 'loop_owner', logs(id) from t loop set local role loop_owner; raise notice '%', r; end loop; end$$;
+
+-- Only the loop closes its cursor.
+do $$declare c cursor for table t; begin c := 'own'; for r in c loop close c; exit; end loop; end$$;
+do $$declare c cursor for table t; begin c := 'own'; for r in c loop execute 'close all'; exit; end loop; end$$;
+
+-- A function cannot fetch from the cursor that calls it.
+create function moves(c refcursor, n int) returns int language plpgsql as $$begin move c; return n; end$$;
+begin;
+declare own cursor for select moves('own', id) from t;
+fetch own;
+rollback;
