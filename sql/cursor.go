@@ -19,6 +19,7 @@ import (
 	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/query"
+	"github.com/spanlite/spanlite/sql/routine"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -217,7 +218,7 @@ func (ps *portals) becomeCursor(p *portal) error {
 func (ps *portals) currentOf(name string, table *catalog.Table) ([]byte, error) {
 	p := ps.named[name]
 	if p == nil {
-		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
+		return nil, routine.ErrNoCursor(name)
 	}
 	c := p.cursor
 	if c == nil {
@@ -276,15 +277,21 @@ func updatesOrDeletes(q *plan.PCTE) bool {
 // cursorNamed returns the cursor with the given name. A portal created by a Bind message is converted to a cursor.
 func (ps *portals) cursorNamed(name string) (*portal, error) {
 	p := ps.named[name]
-	switch {
-	case p == nil:
-		return nil, sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
-	case p.cursor != nil:
-		return p, nil
-	case p.executing || p.failed || p.columns == nil || p.compiled == nil:
-		return nil, errCannotRun(p)
+	if p == nil {
+		return nil, routine.ErrNoCursor(name)
 	}
-	return p, ps.becomeCursor(p)
+	return p, ps.ensureCursor(p)
+}
+
+// ensureCursor converts a portal to a cursor, unless it is one.
+func (ps *portals) ensureCursor(p *portal) error {
+	switch {
+	case p.cursor != nil:
+		return nil
+	case p.executing || p.failed || p.columns == nil || p.compiled == nil:
+		return errCannotRun(p)
+	}
+	return ps.becomeCursor(p)
 }
 
 // fetch executes FETCH and MOVE.
@@ -383,7 +390,7 @@ func (c *cursor) readRest() error {
 
 // move executes FETCH or MOVE on the portal's cursor. An error may have consumed a row, so the portal cannot be run afterwards.
 func (p *portal) move(st *ast.Fetch, emit func(types.Row) error) error {
-	if p.cursor == nil || p.failed || p.cursor.active {
+	if p.failed || p.cursor.active {
 		return errCannotRun(p)
 	}
 	if err := p.cursor.checkPlan(); err != nil {
@@ -540,13 +547,9 @@ func (ps *portals) closeCursor(st *ast.CloseCursor) error {
 	if st.Name == "" {
 		return ps.closeIdle()
 	}
-	return ps.dropNamed(st.Name)
-}
-
-func (ps *portals) dropNamed(name string) error {
-	p := ps.named[name]
+	p := ps.named[st.Name]
 	if p == nil {
-		return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
+		return routine.ErrNoCursor(st.Name)
 	}
 	return ps.drop(p)
 }

@@ -66,8 +66,20 @@ func (d *ddl) emptied(table catalog.ID) {
 	d.state.Txn.Changes.Empty(table)
 }
 
+// permitChanges lifts the limits of catalog.RunningChange until restore is called. Scripts, triggers and the queries of new tables run between
+// the steps of a schema change, so they may make further ones.
+func (d *ddl) permitChanges() (restore func()) { return d.setRunning(nil) }
+
+func (d *ddl) setRunning(r *catalog.RunningChange) (restore func()) {
+	coll := d.state.Catalog()
+	outer := coll.Running
+	coll.Running = r
+	return func() { coll.Running = outer }
+}
+
 // runScript is for change.Session.
 func (d *ddl) runScript(script *change.Script) error {
+	defer d.permitChanges()()
 	in := d.state.Frame
 	if script.AsRoot {
 		in = d.state.WithRole(catalog.RoleRoot, session.FixedRole, in)
@@ -109,6 +121,9 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		}
 	}()
 	tag := session.Tag{Name: st.Tag()}
+	if d.state.Catalog().Running != nil {
+		return tag, sqlstate.New(sqlstate.ObjectInUse, "cannot execute %s in a function that a schema change evaluates", st.Tag())
+	}
 	used := d.portals.tablesInUse(d.routines.Suspended())
 	if err := d.checkIdle(st, used); err != nil {
 		return tag, err
@@ -144,6 +159,7 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		return d.checkIdle(st, used)
 	}
 	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
+		defer d.setRunning(new(catalog.RunningChange))()
 		if err := d.srv.cfg.Schema.Execute(d.state.SchemaContext(), d.session(), st); err != nil {
 			return err
 		}
@@ -420,6 +436,7 @@ func (d *ddl) RunAlone() bool { return d.state.Txn.RunAlone() }
 
 // Fill is for change.Session.
 func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, result *types.Row) error {
+	defer d.permitChanges()()
 	fill := func() error {
 		defer d.beginFill(t.ID)()
 		n, err := d.executor.Fill(ctx, d.session(), t, st, d.arguments, result)
@@ -444,6 +461,7 @@ func (d *ddl) beginFill(table catalog.ID) (end func()) {
 
 // Fire is for change.Session.
 func (d *ddl) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
+	defer d.permitChanges()()
 	if d.state.Args.Subscriber {
 		return d.Maintain(t.OwnerID(), func() error { return d.fire(t, g, event) })
 	}
@@ -465,6 +483,7 @@ func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerTy
 
 // FireEvent is for change.Session.
 func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
+	defer d.permitChanges()()
 	defer d.Catalog() // restores the search path, if the function has its own
 	d.state.EvalContext(nil)
 	in := d.state.Frame

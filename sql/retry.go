@@ -70,7 +70,7 @@ func (r *retrier) statement(policy retryPolicy, run func(restarted bool) error) 
 	restarted := false
 	for attempt := 0; ; attempt++ {
 		before := r.begin(policy.undoes)
-		if attempt == 0 && r.state.Vars.ForceRetries {
+		if attempt == 0 && r.state.Vars.Planner.ForceRetries {
 			r.armForced(policy, &before)
 		}
 		err := r.attempt(run, restarted, policy.nested)

@@ -254,8 +254,6 @@ func (h routineTransaction) End(commit, chain bool) error {
 // routineCursors implements routine.Cursors.
 type routineCursors struct{ *portals }
 
-func (h routineCursors) CursorExists(name string) bool { return h.named[name] != nil }
-
 func (h routineCursors) OpenCursor(n *routine.NewCursor) (routine.Cursor, error) {
 	c, cur := n.Plan.(*query.Plan), h.newCursor(n.Rows, n.Mem)
 	cur.allowCurrentOf(c.Plan, n.Locks)
@@ -267,12 +265,12 @@ func (h routineCursors) OpenCursor(n *routine.NewCursor) (routine.Cursor, error)
 	return routineCursor{h.portals, p}, h.add(p)
 }
 
-func (h routineCursors) Cursor(name string) (routine.Cursor, error) {
-	p, err := h.cursorNamed(name)
-	return routineCursor{h.portals, p}, err
+func (h routineCursors) Cursor(name string) routine.Cursor {
+	if p := h.named[name]; p != nil {
+		return routineCursor{h.portals, p}
+	}
+	return nil
 }
-
-func (h routineCursors) CloseCursor(name string) error { return h.dropNamed(name) }
 
 // routineCursor implements routine.Cursor.
 type routineCursor struct {
@@ -282,8 +280,12 @@ type routineCursor struct {
 
 func (c routineCursor) Name() string           { return c.p.name }
 func (c routineCursor) EndLoop()               { c.portals.close(c.p) }
+func (c routineCursor) Close() error           { return c.portals.drop(c.p) }
 func (c routineCursor) Columns() []types.Field { return fieldsOf(c.p.columns) }
 
 func (c routineCursor) Move(st *ast.Fetch, emit func(types.Row) error) error {
+	if err := c.portals.ensureCursor(c.p); err != nil {
+		return err
+	}
 	return c.p.move(st, emit)
 }

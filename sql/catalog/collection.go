@@ -15,6 +15,9 @@ import (
 // Collection is the catalog as one transaction sees it: the node's Snapshot plus the transaction's own uncommitted changes. A
 // Collection belongs to one session. Except for methods marked otherwise, only one goroutine may use it at a time.
 type Collection struct {
+	// Running is the schema change whose own expressions are being evaluated, or nil.
+	Running *RunningChange
+
 	src Source
 	db  DB
 	txn Txn
@@ -161,6 +164,14 @@ func NewDetached(src Source, s *Snapshot, database ID) *Collection {
 	return c
 }
 
+// RunningChange is a schema change that may call user-defined functions, for example to check the rows against a new constraint. It stores
+// its descriptors only afterwards, and would overwrite what these functions have changed. Rows that they write would escape the constraint.
+// So they may neither change the schema, nor write the tables of the change.
+type RunningChange struct {
+	// Tables are the relations that the change has locked so far.
+	Tables []ID
+}
+
 // Reset reuses c for another transaction. Path stays the same, except for the temporary schema. Release must have been called.
 func (c *Collection) Reset(txn Txn) {
 	c.txn, c.historical, c.Shown, c.Path.TempSchema = txn, nil, Shown{}, 0
@@ -225,6 +236,9 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		}
 		if mode > UseDefinition && c.OtherTemp(t) {
 			return false, ErrOtherTemp()
+		}
+		if mode >= UseWrite && c.Running != nil && slices.Contains(c.Running.Tables, t.ID) {
+			return false, sqlstate.New(sqlstate.ObjectInUse, "cannot change rows of %q because it is being altered in this session", t.Name)
 		}
 		read := t
 		if t = t.original(); mode > UseRead {

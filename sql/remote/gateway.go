@@ -243,7 +243,7 @@ func (g *Gateway) maySend(st *Statement) bool {
 		}
 	}
 	return txn.MayDelegate(s.Txn.KV) && !s.Txn.Catalog.Private() && (footprintOf(st.Chosen).do || g.Planner.IsReproducible(st.Generic)) &&
-		!s.Eval.Seed.IsSet() && !s.Vars.ForceRetries && !(st.HasCursors && (p.MayCallUserCode() || s.Txn.KV.Isolation() == kv.Serializable)) && len(s.Active) == 0
+		!s.Eval.Seed.IsSet() && !s.Vars.Planner.ForceRetries && !(st.HasCursors && (p.MayCallUserCode() || s.Txn.KV.Isolation() == kv.Serializable)) && len(s.Active) == 0
 }
 
 // Describe returns explain.Options.RunsOn for a statement.

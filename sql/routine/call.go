@@ -24,7 +24,7 @@ func ErrLoopWrites() error {
 
 // mayEnd returns an error if the running code may not execute COMMIT or ROLLBACK.
 func (r *Runner) mayEnd(commit bool) error {
-	if r.executing > 0 {
+	if r.stack.executing > 0 {
 		return ErrAtomic()
 	}
 	return r.host.MayEnd(commit)

@@ -23,7 +23,7 @@ type boundCursor struct {
 
 // openCursor executes OPEN. If the variable contains no name, it gets the name of the cursor. loop is true for a FOR loop.
 func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, args []plpgsql.Argument, loop bool) (Cursor, error) {
-	if !v.value.IsNull() && x.host.CursorExists(v.value.Str()) {
+	if !v.value.IsNull() && x.host.Cursor(v.value.Str()) != nil {
 		return nil, sqlstate.New(sqlstate.DuplicateCursor, "cursor \"%s\" already in use", v.value.Str())
 	}
 	if v.bound != nil {
@@ -42,7 +42,7 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 		return nil, err
 	}
 	if p.Physical().Result == nil {
-		return nil, errNoCursor(st.AST)
+		return nil, errNoResult(st.AST)
 	}
 	rows, err := x.start(p, st.AST, params, func(rows *source) error { return rows.cursor.Suspend() })
 	if err != nil {
@@ -60,7 +60,7 @@ func (x *interpreter) openCursor(v *variable, scroll *bool, q *plpgsql.Rows, arg
 	return c, x.set(v, types.NewString(c.Name()), types.Text)
 }
 
-func errNoCursor(st ast.Statement) error {
+func errNoResult(st ast.Statement) error {
 	return sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open %s query as cursor", st.Tag())
 }
 
@@ -68,7 +68,7 @@ func errNoCursor(st ast.Statement) error {
 func (r *Runner) cursorName(v *variable) string {
 	for v.value.IsNull() || v.value.Str() == "" {
 		r.UnnamedCursors++
-		if name := fmt.Sprintf("<unnamed portal %d>", r.UnnamedCursors); !r.host.CursorExists(name) {
+		if name := fmt.Sprintf("<unnamed portal %d>", r.UnnamedCursors); r.host.Cursor(name) == nil {
 			return name
 		}
 	}
@@ -100,7 +100,7 @@ func (x *interpreter) cursorScope(b *boundCursor, args []plpgsql.Argument) ([]bi
 func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, Arguments, error) {
 	if q.Static != nil {
 		if !bind.Handles(q.Static.AST) {
-			return nil, nil, Arguments{}, errNoCursor(q.Static.AST)
+			return nil, nil, Arguments{}, errNoResult(q.Static.AST)
 		}
 		p, params, err := x.compile(q.Static, true)
 		return p, &q.Static.Statement, Arguments{Values: params}, err
@@ -113,7 +113,7 @@ func (x *interpreter) planCursor(q *plpgsql.Rows) (Plan, *parser.Statement, Argu
 		return nil, nil, args, sqlstate.New(sqlstate.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
 	}
 	if !bind.Handles(statements[0].AST) {
-		return nil, nil, args, errNoCursor(statements[0].AST)
+		return nil, nil, args, errNoResult(statements[0].AST)
 	}
 	p, err := x.plan(&statements[0], args, true)
 	return p, &statements[0], args, err
@@ -137,9 +137,9 @@ func (x *interpreter) cursorStatement(st plpgsql.Stmt) (flow, error) {
 		return flow{}, x.fetch(st)
 	case *plpgsql.Close:
 		x.doing = "CLOSE"
-		name, err := x.nameIn(st.Variable)
+		c, err := x.cursorOf(st.Variable)
 		if err == nil {
-			err = x.host.CloseCursor(name)
+			err = c.Close()
 		}
 		return flow{}, err
 	case *plpgsql.ForCursor:
@@ -164,25 +164,29 @@ func (x *interpreter) cursorVariable(name string) (*variable, error) {
 	return v, err
 }
 
-// nameIn returns the name of the cursor that is the value of a variable.
-func (x *interpreter) nameIn(variable string) (string, error) {
-	v, err := x.cursorVariable(variable)
+// cursorOf returns the cursor whose name is the value of a variable.
+func (x *interpreter) cursorOf(name string) (Cursor, error) {
+	v, err := x.cursorVariable(name)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	if v.value.IsNull() {
-		return "", sqlstate.New(sqlstate.NullValueNotAllowed, "cursor variable \"%s\" is null", variable)
+		return nil, sqlstate.New(sqlstate.NullValueNotAllowed, "cursor variable \"%s\" is null", name)
 	}
-	return v.value.Str(), nil
+	if c := x.host.Cursor(v.value.Str()); c != nil {
+		return c, nil
+	}
+	return nil, ErrNoCursor(v.value.Str())
+}
+
+// ErrNoCursor is the error for an unknown cursor.
+func ErrNoCursor(name string) error {
+	return sqlstate.New(sqlstate.InvalidCursorName, "cursor \"%s\" does not exist", name)
 }
 
 // fetch executes FETCH and MOVE.
 func (x *interpreter) fetch(st *plpgsql.Fetch) error {
-	name, err := x.nameIn(st.Variable)
-	if err != nil {
-		return err
-	}
-	c, err := x.host.Cursor(name)
+	c, err := x.cursorOf(st.Variable)
 	if err != nil {
 		return err
 	}

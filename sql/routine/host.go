@@ -125,14 +125,10 @@ type Subtransaction interface {
 
 // Cursors are the cursors of the session. They outlive the routine that opens them.
 type Cursors interface {
-	// CursorExists reports whether there is a cursor or another portal with the name.
-	CursorExists(name string) bool
 	// OpenCursor creates a cursor for a suspended query. If the name is taken, it closes the query and returns an error.
 	OpenCursor(c *NewCursor) (Cursor, error)
-	// Cursor returns the cursor with the name.
-	Cursor(name string) (Cursor, error)
-	// CloseCursor fails if the caller is a function of the cursor's own query, or if a loop reads the cursor.
-	CloseCursor(name string) error
+	// Cursor returns the cursor or other portal with the name, or nil.
+	Cursor(name string) Cursor
 }
 
 // NewCursor describes a cursor to open.
@@ -152,6 +148,8 @@ type Cursor interface {
 	Columns() []types.Field
 	// Move executes FETCH or MOVE, and calls emit for each row. A row may contain additional values after its columns.
 	Move(st *ast.Fetch, emit func(types.Row) error) error
+	// Close fails if the caller is a function of the cursor's own query, or if a loop reads the cursor.
+	Close() error
 	// EndLoop closes the cursor of a loop.
 	EndLoop()
 }

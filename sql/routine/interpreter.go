@@ -61,18 +61,11 @@ type interpreter struct {
 	// outputs are the OUT parameters, which form the result.
 	outputs []*variable
 	// result is the result type, or nil. If the function returns a set, rows is called for each row.
-	result *types.T
-	rows   func(types.Datum) error
-	// value is the operand of RETURN. valueType is its type, or nil if it needs no conversion.
-	value     types.Datum
-	valueType *types.T
-	rowCount  int64
-	// caller is the nearest calling routine in PL/pgSQL, or nil.
-	caller *interpreter
-	// trigger means that the routine is a trigger function, which may return NULL.
-	trigger bool
-	// mayCommit means that the routine was called where it may end the transaction.
-	mayCommit bool
+	result   *types.T
+	rows     func(types.Datum) error
+	returned operand
+	rowCount int64
+	from     callSite
 	// handled is the error whose handler is running.
 	handled *sqlstate.Error
 	// simple is the context for expressions that read no table. Its Ctx is nil until one needs it. values are the variables of the current
@@ -88,6 +81,25 @@ type interpreter struct {
 	doing string
 }
 
+// operand is the value of RETURN. t is its type, or nil if it needs no conversion.
+type operand struct {
+	value types.Datum
+	t     *types.T
+}
+
+// callSite describes where a routine was called.
+type callSite struct {
+	// caller is the nearest calling routine in PL/pgSQL, or nil.
+	caller *interpreter
+	// mayCommit means that the routine could end the transaction when it began.
+	mayCommit bool
+}
+
+// isTrigger reports whether the routine is a trigger function.
+func (x *interpreter) isTrigger() bool {
+	return x.function != nil && x.function.Result.OID == types.OIDTrigger
+}
+
 // frame is the memory for one call of a function. Allocating it would take longer than a small function runs, so the Runner reuses it.
 type frame struct {
 	interpreter interpreter
@@ -99,8 +111,8 @@ const spareFramesMax = 8
 
 // takeFrame returns a frame with the given number of parameters. Only the interpreter's Runner is set.
 func (r *Runner) takeFrame(parameters int) (fr *frame) {
-	if last := len(r.spareFrames) - 1; last >= 0 {
-		fr, r.spareFrames = r.spareFrames[last], r.spareFrames[:last]
+	if last := len(r.stack.spareFrames) - 1; last >= 0 {
+		fr, r.stack.spareFrames = r.stack.spareFrames[last], r.stack.spareFrames[:last]
 	} else {
 		fr = new(frame)
 	}
@@ -110,12 +122,12 @@ func (r *Runner) takeFrame(parameters int) (fr *frame) {
 
 // returnFrame clears a frame, so that it keeps no values alive.
 func (r *Runner) returnFrame(fr *frame) {
-	if x := &fr.interpreter; len(r.spareFrames) < spareFramesMax {
+	if x := &fr.interpreter; len(r.stack.spareFrames) < spareFramesMax {
 		clear(fr.parameters)
 		clear(x.vars[:cap(x.vars)])
 		clear(x.values[:cap(x.values)])
 		*x, fr.parameters = interpreter{vars: x.vars[:0], values: x.values[:0]}, fr.parameters[:0]
-		r.spareFrames = append(r.spareFrames, fr)
+		r.stack.spareFrames = append(r.stack.spareFrames, fr)
 	}
 }
 
@@ -270,15 +282,15 @@ func (r *Runner) parseSQL(text string) ([]parser.Statement, error) {
 // run executes the program.
 func (x *interpreter) run() (types.Datum, error) {
 	leave := x.host.EnterBlock()
-	x.caller, x.running = x.running, x
+	x.from.caller, x.stack.innermost = x.stack.innermost, x
 	defer func() {
-		x.running = x.caller
+		x.stack.innermost = x.from.caller
 		leave()
 		if x.mem != nil {
 			x.mem.Close()
 		}
 	}()
-	x.mayCommit = (x.function == nil || x.function.Procedure) && x.mayEnd(true) == nil
+	x.from.mayCommit = (x.function == nil || x.function.Procedure) && x.mayEnd(true) == nil
 	x.found = variable{declared: "found", t: types.Bool, value: types.NewBool(false)}
 	x.vars = append(x.vars, binding{"found", "", &x.found})
 	if x.function != nil { // its name qualifies the parameters and the special variables
@@ -302,16 +314,16 @@ func (x *interpreter) run() (types.Datum, error) {
 	case end.kind != returns:
 		x.doing = ""
 		what := "function"
-		if x.trigger {
+		if x.isTrigger() {
 			what = "trigger procedure"
 		}
 		return types.Null, x.withContext(sqlstate.New(sqlstate.FunctionExecutedNoReturn, "control reached end of %s without RETURN", what))
-	case x.valueType == nil:
-		return x.value, nil
+	case x.returned.t == nil:
+		return x.returned.value, nil
 	}
 	// The conversion comes after the end of all blocks, so their handlers do not catch its errors.
 	x.doing = castingResult
-	d, err := x.asResult(x.value, x.valueType)
+	d, err := x.asResult(x.returned.value, x.returned.t)
 	return d, x.withContext(err)
 }
 
@@ -382,7 +394,7 @@ func (x *interpreter) position() string {
 // callers returns the positions of the calling routines, each after a line feed.
 func (x *interpreter) callers() string {
 	var b strings.Builder
-	for c := x.caller; c != nil; c = c.caller {
+	for c := x.from.caller; c != nil; c = c.from.caller {
 		b.WriteString("\n" + c.position())
 	}
 	return b.String()

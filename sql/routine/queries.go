@@ -452,8 +452,8 @@ func (x *interpreter) perform(q *plpgsql.Rows) (int64, error) {
 
 // executeOne is like perform for one statement of a dynamic text.
 func (x *interpreter) executeOne(st *parser.Statement, args Arguments) (_ int64, err error) {
-	x.executing++
-	defer func() { x.executing-- }()
+	x.stack.executing++
+	defer func() { x.stack.executing-- }()
 	if execute, ok := st.AST.(*ast.Execute); ok {
 		if st, args, err = x.prepared(execute); err != nil {
 			return 0, err

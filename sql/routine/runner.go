@@ -17,16 +17,21 @@ import (
 type Runner struct {
 	host   *Host
 	cached caches
-	// spareFrames is the memory of calls that have ended.
-	spareFrames []*frame
-	// running is the innermost routine in PL/pgSQL, or nil.
-	running *interpreter
+	stack  callStack
 	// suspended has the queries of the running loops and set functions.
 	suspended []*source
-	// executing counts the running statements of EXECUTE. They cannot end the transaction.
-	executing int
 	// UnnamedCursors counts the cursors that were opened without a name. The session restores it before it repeats work.
 	UnnamedCursors int
+}
+
+// callStack describes the running routines in PL/pgSQL.
+type callStack struct {
+	// innermost is nil if none is running.
+	innermost *interpreter
+	// executing counts the running statements of EXECUTE. They cannot end the transaction.
+	executing int
+	// spareFrames is the memory of calls that have ended.
+	spareFrames []*frame
 }
 
 // caches has what a Runner keeps between calls. Each map has at most cacheMax entries.

@@ -237,7 +237,7 @@ func (x *interpreter) forRange(st *plpgsql.ForRange) (flow, error) {
 func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	x.shareArrays()
 	first, later := loopRowsFirst, loopRows
-	if x.mayCommit { // PostgreSQL reads no row early where the loop could commit
+	if x.from.mayCommit { // PostgreSQL reads no row early where the loop could commit
 		first, later = 1, 1
 	}
 	rows, err := x.open(&st.Query, func(rows *source) error { return rows.readAndSuspend(first, x.volatile()) })
@@ -247,7 +247,7 @@ func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	rows.ofLoop, x.suspended = true, append(x.suspended, rows)
 	defer x.endSuspended(rows)
 	if rows.withoutResult != nil {
-		return flow{}, errNoCursor(rows.withoutResult)
+		return flow{}, errNoResult(rows.withoutResult)
 	}
 	return x.forLoop(st.Label, func() (bool, error) {
 		if len(rows.ahead) == 0 {
@@ -344,8 +344,8 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		return flow{}, x.rows(d)
 	}
 	v := x.sole(st.Value)
-	if x.trigger && v != nil && v.t == x.result { // NEW or OLD; Runner.Fire recognizes the record
-		x.value, x.valueType, v.returned = v.value, nil, true
+	if x.isTrigger() && v != nil && v.t == x.result { // NEW or OLD; Runner.Fire recognizes the record
+		x.returned, v.returned = operand{value: v.value}, true
 		return flow{kind: returns}, nil
 	}
 	d, t, err := x.evaluate(st.Value)
@@ -353,7 +353,7 @@ func (x *interpreter) returnValue(st *plpgsql.Return) (flow, error) {
 		return flow{}, err
 	}
 	if !st.Next {
-		if x.value, x.valueType = d, t; v != nil {
+		if x.returned = (operand{d, t}); v != nil {
 			v.returned = true
 		}
 		return flow{kind: returns}, nil

@@ -141,7 +141,7 @@ func (r *Runner) Fire(e *write.TriggerEvent) (types.Row, error) {
 	given := vars[0].value
 	err = r.host.Enter(f, e, func() error {
 		x := &interpreter{
-			Runner: r, ec: r.host.EvalContext(), program: code.program, name: f.Name + "()", function: f, result: code.row, trigger: true,
+			Runner: r, ec: r.host.EvalContext(), program: code.program, name: f.Name + "()", function: f, result: code.row,
 			vars: vars,
 		}
 		x.vars = append(x.vars, r.describe(t, g, e.Event)...)

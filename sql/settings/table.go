@@ -289,7 +289,7 @@ var effective = []Variable{
 	{Name: "spanlite.fast_paths", Kind: Bool, Context: User, Boot: "on", Category: catPlanner, Desc: "Enables the fast paths, caches and optimizer rules. They never change a result.",
 		apply: func(v *Values, s string) { v.Planner.NoFastPaths = s == "off" }},
 	{Name: "spanlite.force_retries", Kind: Bool, Context: Superuser, Boot: "off", Category: catPlanner, Desc: "Repeats statements once, as after a conflict. This never changes a result.",
-		apply: func(v *Values, s string) { v.ForceRetries = s == "on" }},
+		apply: func(v *Values, s string) { v.Planner.ForceRetries = s == "on" }},
 	{Name: "spanlite.fence", Kind: String, Context: User, Category: catLock, Desc: "Sets a fencing token (key:token). Transactions fail to commit if the advisory lock has been granted again since.",
 		parse: parseFence,
 		apply: func(v *Values, s string) { v.Fence, _ = readFence(s) }},
@@ -392,6 +392,8 @@ type Planner struct {
 	NoFastPaths bool
 	// NoRemote keeps all work on the gateway. AlwaysRemote passes it to remote executors even if this gains nothing, for tests.
 	NoRemote, AlwaysRemote bool
+	// ForceRetries repeats statements once, as after a conflict, for tests.
+	ForceRetries bool
 
 	DisabledRules rule.Set
 	// Seed perturbs estimates and costs, unless it is 0.
@@ -427,8 +429,6 @@ type Values struct {
 	NoRowSecurity bool
 	// NoUserCode means that spanlite.run_user_code is off.
 	NoUserCode bool
-	// ForceRetries repeats statements once, as after a conflict.
-	ForceRetries bool
 	// PushDown allows filters and partial aggregates of scans to run on the leaseholders.
 	PushDown bool
 	Parallel Parallel

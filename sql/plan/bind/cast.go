@@ -113,21 +113,14 @@ func (b *binder) userCast(method byte, function catalog.ID, x expr.Expr, to *typ
 	return convert(y, to)
 }
 
-// assignArgument binds the argument of EXECUTE for parameter n. An assignment refuses a text that is too long, which a cast would cut.
-func (b *binder) assignArgument(arg ast.Expr, to *types.T, n int) (expr.Expr, error) {
-	x, err := b.expr(arg)
-	if err != nil {
-		return nil, err
-	}
-	if b.descends(x.Type(), to) {
-		return expr.NewRowCast(x, to), nil
-	}
-	y, ok, err := expr.Coerce(b.s, x, to, types.CastAssignment)
+// assignArgument converts the argument of EXECUTE for parameter n. An assignment refuses a text that is too long, which a cast would cut.
+func assignArgument(s *types.Settings, x expr.Expr, to *types.T, n int) (expr.Expr, error) {
+	y, ok, err := expr.Coerce(s, x, to, types.CastAssignment)
 	if err == nil && !ok {
 		err = sqlstate.New(sqlstate.DatatypeMismatch, "parameter $%d of type %s cannot be coerced to the expected type %s", n, x.Type().Plain(), to.Plain()).
 			WithHint("You will need to rewrite or cast the expression.")
 	}
-	return y, at(err, location(arg))
+	return y, err
 }
 
 // writtenCast binds an explicit cast if it is user-defined. Otherwise it returns nil.

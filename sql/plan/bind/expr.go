@@ -502,10 +502,8 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 		return nil, at(err, e.Type.Pos)
 	}
 	b.useTypeName(e.Type, t)
-	if i := slices.Index(b.pc.Arguments, e); i >= 0 {
-		return b.assignArgument(e.X, t, i+1)
-	}
-	if arr, ok := e.X.(*ast.Array); ok && t.IsArray() {
+	argument := slices.Index(b.pc.Arguments, e) + 1
+	if arr, ok := e.X.(*ast.Array); ok && t.IsArray() && argument == 0 {
 		if (t.OID == types.OIDOidVector || t.OID == types.OIDInt2Vector) && (len(arr.Elems) == 0 || ast.Is[*ast.Array](arr.Elems[0])) {
 			return nil, sqlstate.New(sqlstate.DatatypeMismatch, "array is not a valid %s", t.Name)
 		}
@@ -525,6 +523,10 @@ func (b *binder) cast(e *ast.Cast) (expr.Expr, error) {
 	}
 	if b.descends(x.Type(), t) {
 		return expr.NewRowCast(x, t), nil
+	}
+	if argument > 0 {
+		x, err = assignArgument(b.s, x, t, argument)
+		return x, at(err, location(e.X))
 	}
 	if y, err := b.writtenCast(e, x, t); y != nil || err != nil {
 		return y, at(err, e.Pos)

@@ -74,6 +74,9 @@ const firstPause = 50 * time.Millisecond
 // no table while it waits for another.
 func (x *Txn) SchemaLock(id catalog.ID, referenced ...catalog.ID) error {
 	e, locks := x.Node, &x.Catalog.Locks
+	if r := x.Catalog.Running; r != nil {
+		r.Tables = append(r.Tables, id)
+	}
 	var missing []lockRequest
 	var granted hlc.Timestamp
 	for i, table := range append([]catalog.ID{id}, referenced...) {
