@@ -483,7 +483,9 @@ func (d *ddl) fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerTy
 
 // FireEvent is for change.Session.
 func (d *ddl) FireEvent(f *catalog.Function, e *catalog.Event) error {
-	defer d.permitChanges()()
+	if e.Name != change.TableRewrite { // this event comes before the new definition is stored
+		defer d.permitChanges()()
+	}
 	defer d.Catalog() // restores the search path, if the function has its own
 	d.state.EvalContext(nil)
 	in := d.state.Frame

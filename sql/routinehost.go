@@ -66,7 +66,25 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	if s.Filling != 0 && f.ReturnsSet && in.Stable && !plpgsql && len(f.Settings) == 0 {
 		defer h.s.planner.SkipInPath(s.Filling)()
 	}
+	if !in.Stable && (s.Stable || s.Vars.Conversion.Literals != nil) {
+		return h.atomically(func() error { return s.Within(in, f.Settings, body) })
+	}
 	return s.Within(in, f.Settings, body)
+}
+
+// atomically undoes the writes of a volatile function if it fails. The planner tries constant expressions and ignores their errors, and an
+// IMMUTABLE function can call a volatile one. The rows of a failed INSERT, which violate a constraint, must not stay in the transaction.
+func (h routineSession) atomically(call func() error) error {
+	sub, failed := h.s.block.beginSubtransaction(), true
+	defer func() {
+		if s := h.s.state; failed && sub.Rollback(nil) != nil {
+			s.Txn.KV.Rollback(s.Ctx)
+		}
+		sub.forget()
+	}()
+	err := call()
+	failed = err != nil
+	return err
 }
 
 // requireGatewayFor precedes a statement without a plan. NOTIFY is the only one that a remote executor can run.

@@ -389,8 +389,10 @@ func (s *Session) queryShared(text string) (bool, error) {
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
 	p := &s.portals.unnamed
-	var ok bool
-	if p.params, ok = s.planner.SharedParams(c, p.params[:0]); !ok {
+	params, ok, err := s.planner.SharedParams(c, p.params[:0])
+	if p.params = params; err != nil {
+		return true, s.failed(err, text)
+	} else if !ok {
 		return false, nil
 	}
 	p.formats = p.formats[:0]

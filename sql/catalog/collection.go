@@ -172,6 +172,16 @@ type RunningChange struct {
 	Tables []ID
 }
 
+// forbids reports whether a function must not use a table. It cannot even read a parent with new columns, because the children may still
+// have the old ones.
+func (r *RunningChange) forbids(c *Collection, t *Table, mode UseMode) bool {
+	if !slices.Contains(r.Tables, t.ID) {
+		return false
+	}
+	was, existed := c.Original(t.ID).(*Table)
+	return mode >= UseWrite || len(t.ChildrenOf()) > 0 && !(existed && RowType(was).SameShape(RowType(t)))
+}
+
 // Reset reuses c for another transaction. Path stays the same, except for the temporary schema. Release must have been called.
 func (c *Collection) Reset(txn Txn) {
 	c.txn, c.historical, c.Shown, c.Path.TempSchema = txn, nil, Shown{}, 0
@@ -237,8 +247,8 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		if mode > UseDefinition && c.OtherTemp(t) {
 			return false, ErrOtherTemp()
 		}
-		if mode >= UseWrite && c.Running != nil && slices.Contains(c.Running.Tables, t.ID) {
-			return false, sqlstate.New(sqlstate.ObjectInUse, "cannot change rows of %q because it is being altered in this session", t.Name)
+		if c.Running != nil && c.Running.forbids(c, t, mode) {
+			return false, sqlstate.New(sqlstate.ObjectInUse, "cannot use %q because it is being altered in this session", t.Name)
 		}
 		read := t
 		if t = t.original(); mode > UseRead {

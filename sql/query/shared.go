@@ -126,15 +126,22 @@ func constantsOf(p *plan.Physical) (constants []expr.Expr) {
 //
 // That is the case for each error, whose position must refer to the client's text. A plan with literals also fails for 1/0 if no row
 // needs this value. And 'now' has no value before the transaction is open.
-func (pl *Planner) SharedParams(c *Plan, dst []types.Datum) (params []types.Datum, ok bool) {
-	for i, literal := range pl.normalizer.Literals {
-		d, readClock, err := types.ParseLiteral(c.Params[i], literal.Text, &pl.state.Vars.Conversion)
-		if err != nil || readClock {
-			return dst, false
-		}
+//
+// SharedParams returns an error only if the constraint of a domain has called a user-defined function, which may have written.
+func (pl *Planner) SharedParams(c *Plan, dst []types.Datum) (params []types.Datum, ok bool, err error) {
+	calls, readClock := pl.state.Txn.Calls, false
+	for i := 0; i < len(pl.normalizer.Literals) && err == nil && !readClock; i++ {
+		var d types.Datum
+		d, readClock, err = types.ParseLiteral(c.Params[i], pl.normalizer.Literals[i].Text, &pl.state.Vars.Conversion)
 		dst = append(dst, d)
 	}
-	return dst, len(c.Shared.constants) == 0 || evalAll(pl.state.Eval, c.Shared.constants, dst) == nil
+	if err == nil && !readClock && len(c.Shared.constants) > 0 {
+		err = evalAll(pl.state.Eval, c.Shared.constants, dst)
+	}
+	if err != nil && pl.state.Txn.Calls != calls {
+		return dst, false, err
+	}
+	return dst, err == nil && !readClock, nil
 }
 
 // evalAll evaluates expressions of parameters, and returns the first error.

@@ -461,12 +461,5 @@ func (a *Alteration) fireRewrite() error {
 	if !x.Events.Watched || a.reason == 0 || a.T.Partitioned() || !slices.Contains(change.RewriteTags, x.Events.Tag) {
 		return nil
 	}
-	before := x.Catalog.ByID(a.T.ID)
-	if err := x.Fire(&catalog.Event{Name: change.TableRewrite, Tag: x.Events.Tag, Table: a.T.ID, Reason: a.reason}); err != nil {
-		return err
-	}
-	if x.Catalog.ByID(a.T.ID) != before {
-		return sqlstate.New(sqlstate.ObjectInUse, "an event trigger has changed table %q while it is being rewritten", a.T.Name)
-	}
-	return nil
+	return x.Fire(&catalog.Event{Name: change.TableRewrite, Tag: x.Events.Tag, Table: a.T.ID, Reason: a.reason})
 }

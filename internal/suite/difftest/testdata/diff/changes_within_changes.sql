@@ -34,3 +34,36 @@ create function used() returns int language plpgsql as $$begin return 1; end$$;
 -- @differs PostgreSQL has already recorded the dependency
 alter table t add check (used() = once('drop function used'));
 select count(*), used() from t, holder;
+
+-- The children of a table get their new columns after their parent.
+create table whole (a int, b int) partition by list (a);
+create table part partition of whole for values in (1);
+insert into whole values (1, 1), (1, 2);
+create function reads() returns text language plpgsql as $$begin return (select max(b::text) from whole); end$$;
+alter table whole add check (reads() is not null);
+begin;
+-- @differs PostgreSQL reads the old columns
+alter table whole add c text default reads();
+rollback;
+
+-- A trigger for table_rewrite runs in the middle of the change.
+create function drops() returns event_trigger language plpgsql as $$begin drop function used; end$$;
+create event trigger rewrites on table_rewrite execute function drops();
+-- @differs PostgreSQL has already recorded the dependency
+alter table t add e int default used();
+drop event trigger rewrites;
+
+-- A failed call during planning leaves no row.
+create table orphans (a int references t);
+create function adds_orphan() returns int language plpgsql as $$begin if not exists (select from orphans) then insert into orphans values (70); end if; return 1; end$$;
+create function constant() returns int immutable language plpgsql as $$begin return adds_orphan(); end$$;
+do $$begin perform constant(); end$$;
+create table copied as select constant();
+table orphans;
+create domain adding as int check (adds_orphan() = 1);
+create table added (k int primary key, v adding);
+begin;
+select from t;
+insert into added values (1, '1');
+commit;
+table orphans;
