@@ -48,6 +48,8 @@ type ddl struct {
 	filled    *int64
 	// recheck repeats the check that the statement's tables are idle. It may be nil.
 	recheck func() error
+	// outer is the schema change whose function runs the statement, or nil.
+	outer *catalog.RunningChange
 }
 
 func (d *ddl) session() *change.Session {
@@ -66,9 +68,44 @@ func (d *ddl) emptied(table catalog.ID) {
 	d.state.Txn.Changes.Empty(table)
 }
 
-// permitChanges lifts the limits of catalog.RunningChange until restore is called. Scripts, triggers and the queries of new tables run between
-// the steps of a schema change, so they may make further ones.
-func (d *ddl) permitChanges() (restore func()) { return d.setRunning(nil) }
+// change makes a schema change, with the limits of catalog.RunningChange.
+func (d *ddl) change(st ast.Statement) error {
+	own := new(catalog.RunningChange)
+	defer d.setRunning(own)()
+	if d.outer == nil {
+		return d.srv.cfg.Schema.Execute(d.state.SchemaContext(), d.session(), st)
+	}
+	own.Tables = slices.Clone(d.outer.Tables)
+	changes := catalog.WatchChanges(d.state.Catalog())
+	defer changes.Close()
+	if err := d.srv.cfg.Schema.Execute(d.state.SchemaContext(), d.session(), st); err != nil {
+		return err
+	}
+	for was, is := range changes.All {
+		if !isIndependent(was, is) {
+			return sqlstate.New(sqlstate.ObjectInUse, "cannot execute %s in a function that a schema change evaluates", st.Tag())
+		}
+	}
+	return nil
+}
+
+// isIndependent reports whether a change cannot conflict with a running one. It changes a role, or creates a temporary table of built-in types.
+func isIndependent(was, is catalog.Descriptor) bool {
+	switch is := is.(type) {
+	case *catalog.Role:
+		return true
+	case *catalog.Schema:
+		return was == nil && is.Temporary()
+	case *catalog.Table:
+		return was == nil && is.Temporary() &&
+			!slices.ContainsFunc(is.Columns, func(c catalog.Column) bool { return catalog.ID(c.Type.OID) >= catalog.FirstUserID })
+	}
+	return false
+}
+
+// permitChanges lifts the limits of the statement's catalog.RunningChange until restore is called. Scripts, triggers and the queries of new tables
+// run between the steps of a schema change, so they may make further ones.
+func (d *ddl) permitChanges() (restore func()) { return d.setRunning(d.outer) }
 
 func (d *ddl) setRunning(r *catalog.RunningChange) (restore func()) {
 	coll := d.state.Catalog()
@@ -121,9 +158,6 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		}
 	}()
 	tag := session.Tag{Name: st.Tag()}
-	if d.state.Catalog().Running != nil {
-		return tag, sqlstate.New(sqlstate.ObjectInUse, "cannot execute %s in a function that a schema change evaluates", st.Tag())
-	}
 	used := d.portals.tablesInUse(d.routines.Suspended())
 	if err := d.checkIdle(st, used); err != nil {
 		return tag, err
@@ -153,14 +187,13 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 	families := d.writtenFamilies()
 	d.routines.Forget()
 	d = new(*d)
-	d.arguments, d.filled = args, nil
+	d.arguments, d.filled, d.outer = args, nil, d.state.Catalog().Running
 	d.recheck = func() error {
 		maps.Copy(used, d.portals.tablesInUse(d.routines.Suspended()))
 		return d.checkIdle(st, used)
 	}
 	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
-		defer d.setRunning(new(catalog.RunningChange))()
-		if err := d.srv.cfg.Schema.Execute(d.state.SchemaContext(), d.session(), st); err != nil {
+		if err := d.change(st); err != nil {
 			return err
 		}
 		d.state.Txn.CommittedSeparately = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()

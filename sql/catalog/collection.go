@@ -166,7 +166,7 @@ func NewDetached(src Source, s *Snapshot, database ID) *Collection {
 
 // RunningChange is a schema change that may call user-defined functions, for example to check the rows against a new constraint. It stores
 // its descriptors only afterwards, and would overwrite what these functions have changed. Rows that they write would escape the constraint.
-// So they may neither change the schema, nor write the tables of the change.
+// So they may change only roles and new temporary tables, and must not write the tables of the change.
 type RunningChange struct {
 	// Tables are the relations that the change has locked so far.
 	Tables []ID

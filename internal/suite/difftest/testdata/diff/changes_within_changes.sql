@@ -11,6 +11,9 @@ alter table t add c int default once('insert into log values (1)');
 commit;
 table log;
 
+alter table t add check (once('create temp table scratch as select 1') = 1);
+table scratch;
+
 -- It must not change the table.
 -- @differs the message does not name the table
 alter table t add check (once('truncate t') = 1);
