@@ -3,6 +3,7 @@ package difftest
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -184,9 +185,15 @@ func emptyPostgres(t *testing.T, server func(string) *pgconn.Config) *client {
 func newIsolatedPair(t *testing.T, postgres *client, v variant) *pair {
 	srv, server, err := startSpanlite(t.Context(), shared.panics)
 	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, srv.Close()) })
+	// Package testing keeps the clean-up functions until the parent test ends. They must not keep a thousand closed nodes alive.
+	dial := server("").DialFunc
+	t.Cleanup(func() {
+		assert.NoError(t, srv.Close())
+		srv, server, dial = nil, nil, nil
+	})
 	config := func(database string) *pgconn.Config {
 		cfg := server(database).Copy()
+		cfg.DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error) { return dial(ctx, network, addr) }
 		if v.general {
 			cfg.RuntimeParams["spanlite.fast_paths"] = "off"
 		}
