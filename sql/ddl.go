@@ -82,23 +82,32 @@ func (d *ddl) change(st ast.Statement) error {
 		return err
 	}
 	for was, is := range changes.All {
-		if !isIndependent(was, is) {
+		if !isIndependent(d.state.Catalog(), was, is) {
 			return sqlstate.New(sqlstate.ObjectInUse, "cannot execute %s in a function that a schema change evaluates", st.Tag())
 		}
 	}
 	return nil
 }
 
-// isIndependent reports whether a change cannot conflict with a running one. It changes a role, or creates a temporary table of built-in types.
-func isIndependent(was, is catalog.Descriptor) bool {
+// isIndependent reports whether a change cannot conflict with a running one. It changes a role, or creates a temporary table that uses only
+// built-in types and functions.
+func isIndependent(coll *catalog.Collection, was, is catalog.Descriptor) bool {
 	switch is := is.(type) {
 	case *catalog.Role:
 		return true
 	case *catalog.Schema:
 		return was == nil && is.Temporary()
 	case *catalog.Table:
+		hasUserType := func(c catalog.Column) bool { return catalog.ID(c.Type.OID) >= catalog.FirstUserID }
+		isOtherObject := func(id catalog.ID) bool {
+			switch coll.ByID(id).(type) {
+			case nil, *catalog.Role, *catalog.Schema, *catalog.Database:
+				return false
+			}
+			return id >= catalog.FirstUserID && id != is.ID
+		}
 		return was == nil && is.Temporary() &&
-			!slices.ContainsFunc(is.Columns, func(c catalog.Column) bool { return catalog.ID(c.Type.OID) >= catalog.FirstUserID })
+			!slices.ContainsFunc(is.Columns, hasUserType) && !slices.ContainsFunc(catalog.References(is), isOtherObject)
 	}
 	return false
 }

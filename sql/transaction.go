@@ -438,11 +438,9 @@ type subtransaction struct {
 	depth int
 }
 
-const subtransactionName = "\x00subtransaction"
-
 func (b *block) beginSubtransaction() subtransaction {
 	t := subtransaction{b, len(b.state.Txn.Savepoints)}
-	b.pushSavepoint(subtransactionName)
+	b.pushSavepoint(session.InternalSavepoint)
 	return t
 }
 

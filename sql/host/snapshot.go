@@ -16,7 +16,8 @@ import (
 
 // exportSnapshot implements pg_export_snapshot.
 func (s *Session) exportSnapshot(*expr.EvalContext, []types.Datum) (types.Datum, error) {
-	if len(s.State.Txn.Savepoints) > 0 {
+	// Internal savepoints follow those of the user. Only those of exception handlers are subtransactions in PostgreSQL.
+	if sp := s.State.Txn.Savepoints; s.State.Txn.CatchesErrors() || len(sp) > 0 && sp[0].Name != session.InternalSavepoint {
 		return types.Null, sqlstate.New(sqlstate.ActiveSQLTransaction, "cannot export a snapshot from a subtransaction")
 	}
 	t := s.State.EnsureTxn()

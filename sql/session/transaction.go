@@ -165,6 +165,9 @@ type Savepoint struct {
 	CatchesErrors bool
 }
 
+// InternalSavepoint is the name of the savepoints that no SAVEPOINT statement has set. Users cannot write it.
+const InternalSavepoint = "\x00subtransaction"
+
 // CatchesErrors reports whether a block of PL/pgSQL that handles errors is running.
 func (t *Txn) CatchesErrors() bool {
 	n := len(t.Savepoints)

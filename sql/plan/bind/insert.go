@@ -533,7 +533,7 @@ func (b *binder) onConflict(ins *plan.Insert, w *writeTarget, s *ast.Insert) err
 			return err
 		}
 		if ins.Rel.Hidden(plan.XminOrd) != plan.NoCol || ins.Rel.Hidden(plan.CtidOrd) != plan.NoCol {
-			return sqlstate.Unsupported("xmin and ctid in ON CONFLICT DO UPDATE")
+			return sqlstate.Unsupported("xmin or ctid in ON CONFLICT DO UPDATE")
 		}
 	}
 	if len(oc.Elems) > 0 && len(c.Arbiters) == 0 && b.pc.Purpose.runs() {

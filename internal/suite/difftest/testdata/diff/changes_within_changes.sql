@@ -70,3 +70,31 @@ select from t;
 insert into added values (1, '1');
 commit;
 table orphans;
+
+-- A new temporary table must not use an object that the running change alters.
+create type pair as (a int);
+create table pairs of pair;
+insert into pairs values (1);
+create domain copying as int default once('create temp table more_pairs of pair');
+begin;
+-- @differs PostgreSQL leaves the new table without the attribute
+alter type pair add attribute b copying cascade;
+rollback;
+create table narrowed (a int, b int);
+insert into narrowed values (1, 2);
+create function first_row() returns narrowed language plpgsql as $$begin return null; end$$;
+begin;
+-- @differs PostgreSQL has already dropped the column
+alter table narrowed drop b, add check (once('create temp table kept (x int default (first_row()).b)') = 1);
+rollback;
+alter table narrowed add check (once('create temp table plain (x int primary key default 1 check (x > 0), y text unique)') = 1);
+
+-- A function below a STABLE one does not run in a subtransaction.
+create function exports() returns bool language plpgsql as $$begin return pg_export_snapshot() is not null; end$$;
+create function exports_below() returns bool stable language plpgsql as $$begin return exports(); end$$;
+select exports_below();
+do $$begin perform exports_below(); exception when division_by_zero then null; end$$;
+begin;
+savepoint s;
+select exports_below();
+rollback;
