@@ -70,12 +70,29 @@ func Check(ctx context.Context, cfg CheckConfig) (*Report, error) {
 	if isAnomaly(r.auditErr) || codeOf(r.auditErr) == "3D000" {
 		r.history.addAnomaly("the audit has failed: %v", r.auditErr)
 	}
+	_ = cfg.step(ctx, r.noteUnreachable)
 	if r.Verdict() != Passed {
 		r.note("The database %s is kept as evidence. Remove it with DROP DATABASE.", r.database)
 	} else if err := r.drop(ctx, r.nodes.inDatabase(cfg.Nodes[0].Database)); err != nil {
 		r.note("The database %s could not be dropped: %v", r.database, err)
 	}
 	return r, nil
+}
+
+// noteUnreachable adds a note for each node that accepts no connection after the load.
+func (r *Report) noteUnreachable(ctx context.Context) error {
+	failures := make([]error, len(r.nodes))
+	var wg sync.WaitGroup
+	for i, node := range r.nodes {
+		wg.Go(func() { _, failures[i] = reach(ctx, node, addressOf(node)) })
+	}
+	wg.Wait()
+	for i, err := range failures {
+		if err != nil && ctx.Err() == nil {
+			r.note("%s did not answer at the end: %v", addressOf(r.nodes[i]), err)
+		}
+	}
+	return nil
 }
 
 // step calls work with a context that the next interrupt ends.
@@ -106,7 +123,10 @@ func (r *Report) prepare(ctx context.Context, cfg *CheckConfig) error {
 	// A plain CREATE ensures that no existing data is touched. So it cannot be repeated after a lost answer.
 	if _, err := conn.Exec(ctx, "CREATE DATABASE "+r.database); err != nil {
 		advice := "'spanlite doctor' shows the state of the cluster"
-		if code := codeOf(err); code == "" || code == "40003" {
+		switch codeOf(err) {
+		case "42501":
+			advice = "The check needs a role with CREATEDB."
+		case "", "40003":
 			advice += "\nThe database may exist nevertheless. Remove it with DROP DATABASE IF EXISTS."
 		}
 		return fmt.Errorf("create the database %s: %w\n%s", r.database, err, advice)

@@ -4,6 +4,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -102,6 +103,18 @@ func TestCheckClusterFindsPlantedFaults(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCheckClusterNamesDeadNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.New(t, cluster.Options{})
+		report := checkDuring(t, c, func() {
+			c.Kill(3)
+			pass(t, 5*time.Second)
+		})
+		require.Equal(t, bank.Passed, report.Verdict(), "%s", report)
+		require.Equal(t, 1, strings.Count(report.String(), "did not answer at the end"), "%s", report)
+	})
 }
 
 func TestCheckClusterWithoutMajority(t *testing.T) {

@@ -77,7 +77,7 @@ create table pairs of pair;
 insert into pairs values (1);
 create domain copying as int default once('create temp table more_pairs of pair');
 begin;
--- @differs PostgreSQL leaves the new table without the attribute
+-- @differs PostgreSQL adds the attribute to the new table too
 alter type pair add attribute b copying cascade;
 rollback;
 create table narrowed (a int, b int);
