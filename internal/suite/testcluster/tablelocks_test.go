@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/spanlitetest/cluster"
+	"github.com/spanlite/spanlite/txn/locktable"
 )
 
 // nearAndFar calls f for sessions on node 1, and for sessions on other nodes. ddl is always on node 1. Each call has its own schema.
@@ -174,6 +175,27 @@ func TestCycleThroughQueue(t *testing.T) {
 			exec(t, a, "COMMIT")
 			require.NotRegexp(t, `^\d`, locked())
 			exec(t, strong, "COMMIT")
+		}
+	})
+}
+
+// TestCycleOfUpgrades lets two holders of a shared lock ask for the exclusive one. PostgreSQL fails the second request before it waits. Across
+// nodes, it waits for a probe, but not for the delay that precedes the probes of row locks.
+func TestCycleOfUpgrades(t *testing.T) {
+	nearAndFar(t, func(t *testing.T, ddl, a, b *Session) {
+		exec(t, ddl, "CREATE TABLE t (id int)")
+		for _, pair := range [][2]*Session{{a, b}, {b, a}, {ddl, a}, {b, ddl}} {
+			older, younger := pair[0], pair[1]
+			exec(t, older, "BEGIN; LOCK t IN ACCESS SHARE MODE")
+			exec(t, younger, "BEGIN; LOCK t IN ACCESS SHARE MODE")
+			locked := blocked(t, older, "LOCK t")
+			began := time.Now()
+			_, err := younger.Exec(t.Context(), "LOCK t")
+			require.Equal(t, "40P01", SQLState(err))
+			require.Less(t, time.Since(began), locktable.DefaultProbeAfter) // virtual time
+			require.Equal(t, "LOCK TABLE", locked())
+			exec(t, older, "COMMIT")
+			exec(t, younger, "ROLLBACK")
 		}
 	})
 }
