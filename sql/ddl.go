@@ -82,7 +82,7 @@ func (d *ddl) change(st ast.Statement) error {
 		return err
 	}
 	for was, is := range changes.All {
-		if !isIndependent(d.state.Catalog(), was, is) {
+		if !isIndependent(d.state.Catalog(), d.outer, was, is) {
 			return sqlstate.New(sqlstate.ObjectInUse, "cannot execute %s in a function that a schema change evaluates", st.Tag())
 		}
 	}
@@ -91,7 +91,7 @@ func (d *ddl) change(st ast.Statement) error {
 
 // isIndependent reports whether a change cannot conflict with a running one. It changes a role, or creates a temporary table that uses only
 // built-in types and functions.
-func isIndependent(coll *catalog.Collection, was, is catalog.Descriptor) bool {
+func isIndependent(coll *catalog.Collection, running *catalog.RunningChange, was, is catalog.Descriptor) bool {
 	switch is := is.(type) {
 	case *catalog.Role:
 		return true
@@ -106,7 +106,9 @@ func isIndependent(coll *catalog.Collection, was, is catalog.Descriptor) bool {
 			}
 			return id >= catalog.FirstUserID && id != is.ID
 		}
-		return was == nil && is.Temporary() &&
+		// The running change may have chosen names in the temporary schema, which it has not stored yet.
+		sharesSchema := func(id catalog.ID) bool { t := coll.Table(id); return t != nil && t.Temporary() }
+		return was == nil && is.Temporary() && !slices.ContainsFunc(running.Tables, sharesSchema) &&
 			!slices.ContainsFunc(is.Columns, hasUserType) && !slices.ContainsFunc(catalog.References(is), isOtherObject)
 	}
 	return false

@@ -73,6 +73,11 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	repeats, changed := s.retrier.canRepeat(policy), false
 	defer s.remote.EndStatement()
 	return s.retrier.statement(policy, func(restarted bool) (err error) {
+		if restarted {
+			if err := s.block.checkDomainsAgain(p); err != nil {
+				return err
+			}
+		}
 		if p.compiled == nil {
 			err = s.startUtility(p, rowsMax, x)
 			if err != nil {

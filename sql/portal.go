@@ -240,9 +240,8 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 	if err := s.state.Memory.Retained.Grow(size); err != nil {
 		return err
 	}
-	if p.compiled != nil && slices.ContainsFunc(p.compiled.Params, mayCheck) {
-		s.block.enterImplicit(p.stmt.AST) // the constraints may call functions, which need a transaction
-		s.state.EnsureTxn()
+	if p.checksDomains() {
+		s.block.beginForDomains(p)
 	}
 	for i, raw := range params {
 		d, err := s.parameter(p, i, raw, formats)
@@ -256,8 +255,29 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 	return nil
 }
 
-// mayCheck reports whether the conversion of a text to type t can evaluate constraints of domains.
-func mayCheck(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) }
+// checksDomains reports whether the conversion of the portal's parameters can evaluate constraints of domains.
+func (p *portal) checksDomains() bool {
+	return p.compiled != nil && slices.ContainsFunc(p.compiled.Params, func(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) })
+}
+
+// beginForDomains opens the transaction, because the constraints of domains may call functions.
+func (b *block) beginForDomains(p *portal) {
+	b.enterImplicit(p.stmt.AST)
+	b.state.EnsureTxn()
+}
+
+// checkDomainsAgain checks the parameters of a portal in a restarted transaction, which lacks what the checks at Bind have read and written.
+func (b *block) checkDomainsAgain(p *portal) error {
+	if p.checksDomains() && b.state.Txn.KV == nil {
+		b.beginForDomains(p)
+	}
+	for i, d := range p.params {
+		if err := b.state.Vars.Conversion.CheckDomainsIn(p.ParameterType(i), d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // ParameterType returns the type of the parameter with index i.
 func (p *portal) ParameterType(i int) *types.T {
@@ -636,6 +656,7 @@ func (ps *portals) startBound(running *portal) {
 	}
 	ps.eachUnstarted(func(p *portal) {
 		delete(ps.unstarted, p)
+		t.StartedBound = t.StartedBound || p != running && p.checksDomains()
 		if p != running && p.awaitsSnapshot() {
 			t.StartedBound = true
 			p.startErr = ps.start(p)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/memory"
@@ -66,14 +67,21 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	if s.Filling != 0 && f.ReturnsSet && in.Stable && !plpgsql && len(f.Settings) == 0 {
 		defer h.s.planner.SkipInPath(s.Filling)()
 	}
-	if !in.Stable && (s.Stable || s.Vars.Conversion.Literals != nil) {
-		return h.atomically(func() error { return s.Within(in, f.Settings, body) })
+	var err error
+	if conversion := &s.Vars.Conversion; conversion.Tentative {
+		conversion.Tentative = false // one savepoint covers the nested calls
+		defer func() { conversion.Tentative = true }()
+		err = h.atomically(func() error { return s.Within(in, f.Settings, body) })
+	} else {
+		err = s.Within(in, f.Settings, body)
 	}
-	return s.Within(in, f.Settings, body)
+	if run.IsDataError(err) {
+		return types.FromUserCode(err)
+	}
+	return err
 }
 
-// atomically undoes the writes of a volatile function if it fails. The planner tries constant expressions and ignores their errors, and an
-// IMMUTABLE function can call a volatile one. The rows of a failed INSERT, which violate a constraint, must not stay in the transaction.
+// atomically undoes the effects of a call if it fails, because the caller may ignore the error (types.Settings.Tentatively).
 func (h routineSession) atomically(call func() error) error {
 	sub, failed := h.s.block.beginSubtransaction(), true
 	defer func() {

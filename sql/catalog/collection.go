@@ -172,14 +172,17 @@ type RunningChange struct {
 	Tables []ID
 }
 
-// forbids reports whether a function must not use a table. It cannot even read a parent with new columns, because the children may still
-// have the old ones.
-func (r *RunningChange) forbids(c *Collection, t *Table, mode UseMode) bool {
+// CheckUse returns an error if a function must not use a table. It cannot even read a parent with new columns, because the children may
+// still have the old ones.
+func (r *RunningChange) CheckUse(c *Collection, t *Table, mode UseMode) error {
 	if !slices.Contains(r.Tables, t.ID) {
-		return false
+		return nil
 	}
 	was, existed := c.Original(t.ID).(*Table)
-	return mode >= UseWrite || len(t.ChildrenOf()) > 0 && !(existed && RowType(was).SameShape(RowType(t)))
+	if mode >= UseWrite || len(t.ChildrenOf()) > 0 && !(existed && RowType(was).SameShape(RowType(t))) {
+		return sqlstate.New(sqlstate.ObjectInUse, "cannot use %q because it is being altered in this session", t.Name)
+	}
+	return nil
 }
 
 // Reset reuses c for another transaction. Path stays the same, except for the temporary schema. Release must have been called.
@@ -247,8 +250,10 @@ func (c *Collection) UseAs(ctx context.Context, modes []UseMode, tables []*Table
 		if mode > UseDefinition && c.OtherTemp(t) {
 			return false, ErrOtherTemp()
 		}
-		if c.Running != nil && c.Running.forbids(c, t, mode) {
-			return false, sqlstate.New(sqlstate.ObjectInUse, "cannot use %q because it is being altered in this session", t.Name)
+		if c.Running != nil {
+			if err := c.Running.CheckUse(c, t, mode); err != nil {
+				return false, err
+			}
 		}
 		read := t
 		if t = t.original(); mode > UseRead {

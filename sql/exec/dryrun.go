@@ -161,6 +161,7 @@ func (d *dryRun) run(b *types.Batch) error {
 		ec.Subqueries = runner
 	}(ec.Subqueries)
 	ec.Subqueries = dry
+	defer ec.Tentatively()()
 	var row types.Row
 	for k := range b.Len() {
 		row = b.ReadRow(row[:0], b.RowAt(k))

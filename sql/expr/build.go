@@ -399,8 +399,9 @@ func (r *Registry) inList(s *types.Settings, arg Expr, t *types.T, list []Expr, 
 		if !ok || Has(c, PerExecution) {
 			return nil, nil
 		}
+		done := ec.Tentatively()
 		d, err := c.Eval(ec, nil)
-		if err != nil {
+		if done(); err != nil {
 			return nil, nil //nolint:nilerr // raised when the comparison is evaluated
 		}
 		if d.IsNull() {

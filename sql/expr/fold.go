@@ -15,6 +15,7 @@ import (
 // Fold returns an error only after a cancellation, or if a part that stays has exceeded the stack depth. The caller must then not evaluate the part again:
 // a function that calls itself would repeat the attempt on each level, which takes exponential time.
 func Fold(ec *EvalContext, e Expr) (folded Expr, failed bool, err error) {
+	defer ec.Tentatively()()
 	large := false
 	var tooDeep map[Expr]error
 	folded = Transform(e, func(e Expr) Expr {
@@ -136,6 +137,7 @@ func ConstantError(ec *EvalContext, e Expr) error {
 	if !foldable(e) {
 		return nil
 	}
+	defer ec.Tentatively()()
 	_, err := e.Eval(ec, nil)
 	if code := sqlstate.CodeOf(err); code == sqlstate.InternalError || code == sqlstate.NoActiveSQLTransaction || code.Transient() {
 		return nil // may succeed at execution, with a callback, more memory or more time

@@ -58,7 +58,7 @@ func (c domains) check(t, outer *types.T, d types.Datum) error {
 	}
 	conditions, err := c.conditions(t)
 	if err != nil {
-		return inConstraint(err)
+		return types.FromUserCode(err)
 	}
 	// A literal such as '{1}'::d[] is checked during planning. If the result can change, other statements must not get the plan.
 	if c.state.Vars.Conversion.Literals != nil && expr.TraitsOf(conditions...).Any(expr.Mutable) {
@@ -67,7 +67,7 @@ func (c domains) check(t, outer *types.T, d types.Datum) error {
 	for i, cond := range conditions {
 		ok, err := cond.Eval(c.state.Eval, types.Row{d})
 		if err != nil {
-			return inConstraint(err)
+			return types.FromUserCode(err)
 		}
 		if !ok.IsNull() && !ok.Bool() {
 			e := sqlstate.New(sqlstate.CheckViolation, "value for domain %s violates check constraint \"%s\"", c.typeName(outer), t.Domain.Checks[i].Name)
@@ -128,15 +128,4 @@ func builtinCheck(base *types.T, k types.DomainCheck) expr.Expr {
 		return types.NewBool(k.Holds(d)), nil
 	})
 	return &expr.Call{Fn: f, Args: []expr.Expr{&expr.ColumnRef{T: base}}, T: types.Bool}
-}
-
-// inConstraint keeps the failure of a constraint's evaluation from being taken for an invalid value.
-func inConstraint(err error) error {
-	e := types.InvalidInput(err)
-	if e == nil {
-		return err
-	}
-	marked := *e
-	marked.InConstraint = true
-	return &marked
 }

@@ -358,6 +358,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 	literals := types.NewLiterals(conversion, pc.Literals)
 	defer func(outer *types.Literals) { conversion.Literals = outer }(conversion.Literals)
 	conversion.Literals = literals
+	defer conversion.Tentatively()()
 	if _, query := st.(*ast.Select); query && coll.Locks.ReadsOutdated() {
 		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, coll.Locks.AsFirstRead}
 	}
@@ -452,6 +453,15 @@ func (pl *Planner) planInPasses(pc bind.Context, st ast.Statement, sketchFrom in
 }
 
 func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.Physical, error) {
+	if coll := pl.state.Txn.Catalog; coll != nil && coll.Running != nil { // the optimizer expects each column of a parent in its children
+		for _, rel := range logical.Relations {
+			if t, ok := rel.(*catalog.Table); ok {
+				if err := coll.Running.CheckUse(coll, t, catalog.UseRead); err != nil {
+					return nil, err
+				}
+			}
+		}
+	}
 	if logical.AsOf != nil && pl.state.Txn.AsOf == 0 {
 		return nil, sqlstate.Unsupported("AS OF SYSTEM TIME in a subquery or nested statement").
 			WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")

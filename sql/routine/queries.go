@@ -61,7 +61,7 @@ func (x *interpreter) compile(q *plpgsql.SQL, cursor bool) (p Plan, values []typ
 		p, values, err = x.cachedPlan(q, cursor)
 		return p, err
 	})
-	if err != nil || cursor || p.Physical().Traits.Any(expr.CallsUserCode) {
+	if err != nil || cursor || p.Physical().MayCallUserCode() {
 		x.shareArrays()
 	}
 	return p, values, err

@@ -75,7 +75,7 @@ type Txn struct {
 	// Begun counts the statements of the client that have begun. Calls counts the calls of user-defined functions. It also counts those
 	// checks of domains during planning whose results can change.
 	Begun, Calls uint64
-	// StartedBound means that a bound query has taken its snapshot before its Execute. A restart would invalidate this snapshot.
+	// StartedBound means that a bound query has taken its snapshot or checked domains before its Execute. A restart would lose this.
 	StartedBound bool
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
 	LastDefinition uint32

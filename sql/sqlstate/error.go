@@ -36,9 +36,9 @@ type Error struct {
 	Where      string
 	// Routine is the function of PostgreSQL that raises this error. It is set only if drivers inspect it.
 	Routine string
-	// InConstraint means that the evaluation of a domain's constraint has failed. A function may have done a part of its work, so
-	// only a rollback can handle the error.
-	InConstraint bool
+	// InUserCode means that the constraint of a domain or a user-defined function has failed. It may have done a part of its work, so
+	// only a rollback can handle the error. It is set only for errors that could be taken for invalid values.
+	InUserCode bool
 	// Cause is the wrapped error, for logs and errors.Is. It is not sent to clients.
 	Cause error
 }

@@ -10,7 +10,7 @@ import (
 // after such an error, without a rollback. InvalidInput returns nil for all others, such as a cancellation or a conflict.
 func InvalidInput(err error) *sqlstate.Error {
 	e, ok := errors.AsType[*sqlstate.Error](err)
-	if !ok || e.InConstraint || e.Code == sqlstate.InsufficientPrivilege {
+	if !ok || e.InUserCode || e.Code == sqlstate.InsufficientPrivilege {
 		return nil
 	}
 	// Names of objects and the languages of some types have errors of class 42.
@@ -19,6 +19,17 @@ func InvalidInput(err error) *sqlstate.Error {
 		return e
 	}
 	return nil
+}
+
+// FromUserCode keeps the failure of a function or a constraint from being taken for an invalid value. It returns other errors unchanged.
+func FromUserCode(err error) error {
+	e := InvalidInput(err)
+	if e == nil {
+		return err
+	}
+	marked := *e
+	marked.InUserCode = true
+	return &marked
 }
 
 // CheckInput reads a text like ParseText, and returns the result of InvalidInput. It returns all other failures as err.

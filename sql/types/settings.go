@@ -67,8 +67,19 @@ type Settings struct {
 	Casts any
 	// Literals is set while a statement is planned, and nil at all other times.
 	Literals *Literals
+	// Tentative is true while the caller may ignore an error. See Tentatively.
+	Tentative bool
 	// Meter limits the time and memory of conversions. If it is nil, only the size of each value and the heap limit them.
 	Meter *Meter
+}
+
+// Tentatively announces that the caller may ignore the errors of evaluations, until it calls done. For example, the planner tries constant
+// expressions. Each call of a user-defined function then gets a savepoint. Otherwise, a caller could keep half the work of a SECURITY DEFINER
+// function that has failed: its rows, its settings and its cursors.
+func (s *Settings) Tentatively() (done func()) {
+	outer := s.Tentative
+	s.Tentative = true
+	return func() { s.Tentative = outer }
 }
 
 // Literals has what decides the values of a statement's literals. Each plan of a prepared statement begins with a copy of the last one, so

@@ -141,6 +141,32 @@ func TestFunctionsUsePortals(t *testing.T) {
 	}
 }
 
+// TestDomainWritesAtBind repeats statements whose parameter has a domain that writes. The restart must neither lose nor double this row.
+func TestDomainWritesAtBind(t *testing.T) {
+	p := newPair(t, "bind_domains")
+	postgres, spanlite := newPeer(t, p.postgres, shared.postgres("bind_domains")), newPeer(t, p.spanlite, shared.spanlite("bind_domains"))
+	query := func(text string) protocolStep { return send(&pgproto3.Query{String: text}) }
+	create := query(`create table log (x int);
+		create function logs(i int) returns bool language plpgsql as 'begin insert into log values (i); return true; end';
+		create domain logged as int check (logs(value)); create table kept (v logged, list logged[]);
+		create procedure takes(v logged) language sql as 'insert into kept values (v)'`)
+	drop := query("drop table log, kept; drop function logs cascade; drop domain logged cascade")
+	for statement, value := range map[string]string{
+		"insert into kept (v) values ($1)": "5", "insert into kept (list) values ($1)": "{6,7}", "call takes($1)": "8", "select $1::logged, id from t where id = 1": "9",
+	} {
+		parse, bind := &pgproto3.Parse{Query: statement}, &pgproto3.Bind{DestinationPortal: "p", Parameters: [][]byte{[]byte(value)}}
+		execute := &pgproto3.Execute{Portal: "p"}
+		for _, run := range [][]protocolStep{
+			{send(parse, bind, execute, &pgproto3.Sync{})},
+			{query("begin"), send(parse, bind, execute, &pgproto3.Sync{}), query("commit")},
+			{query("begin"), send(parse, bind, &pgproto3.Sync{}), query("update t set n = n"), send(execute, &pgproto3.Sync{}), query("commit")},
+		} {
+			steps := slices.Concat([]protocolStep{create}, run, []protocolStep{query("select x from log order by x"), drop})
+			require.Empty(t, firstDifference(postgres.play("", steps), spanlite.play("set spanlite.force_retries = on", steps)), describeSteps(steps))
+		}
+	}
+}
+
 // TestStatementsBetweenBindAndExecute shows that a bound query does not see the later writes of its transaction, and takes no row or
 // advisory locks before its Execute.
 func TestStatementsBetweenBindAndExecute(t *testing.T) {

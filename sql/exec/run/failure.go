@@ -17,12 +17,15 @@ import (
 // of the failing row. Any other error drops the whole batch. A second evaluation, row by row, finds the failing row. So a statement
 // without errors pays nothing. An INSERT reads all rows of its projections, so their other errors may wait too.
 
-// IsDataError reports whether err has an SQLSTATE of class 22.
-func IsDataError(err error) bool { return strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") }
+// IsDataError reports whether err has an SQLSTATE of class 22, and does not come from user code.
+func IsDataError(err error) bool {
+	return err != nil && strings.HasPrefix(string(sqlstate.CodeOf(err)), "22") && types.InvalidInput(err) != nil
+}
 
 // MayEvaluateAgain reports whether a second evaluation of expressions would repeat their error, and have no other effect.
 func MayEvaluateAgain(cause error, exprs ...expr.Expr) bool {
-	return IsDataError(cause) && !slices.ContainsFunc(exprs, (expr.RunsSubquery|expr.CallsUserCode|expr.HasEffects|expr.ReadsSequence).In)
+	const unrepeatable = expr.RunsSubquery | expr.CallsUserCode | expr.ChecksDomain | expr.HasEffects | expr.ReadsSequence
+	return IsDataError(cause) && !slices.ContainsFunc(exprs, unrepeatable.In)
 }
 
 // filterBeforeError is called after a condition has failed for b. It selects the rows before the first failing one that satisfy the

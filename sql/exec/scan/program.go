@@ -106,10 +106,17 @@ func (r *State) bindOne(e expr.Expr) expr.Expr {
 		return e
 	}
 	if !expr.Has(e, expr.PerRow|expr.ReadsCaseOperand) {
+		defer r.Eval.Tentatively()()
 		if d, err := e.Eval(r.Eval, nil); err == nil {
 			return expr.NewConst(e.Type(), d)
 		}
 		return e // if a row gets as far as this expression, its evaluation returns the error
+	}
+	switch e.(type) {
+	case *expr.Case, *expr.Coalesce:
+		if expr.Has(e, expr.CallsUserCode|expr.ChecksDomain) { // the rows decide whether the function runs
+			return e
+		}
 	}
 	kids := e.Children()
 	if len(kids) == 0 {

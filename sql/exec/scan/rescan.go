@@ -92,6 +92,7 @@ func (s *Rescans) store(r *State, n plan.PhysNode) error {
 	r.Stats = nil // EXPLAIN ANALYZE shows only the runs
 	err := r.engine.EachBatch(input, func(b *types.Batch) (bool, error) {
 		// An error here only ends the attempt. If the query needs the failing row, a later run reports the error.
+		defer r.Eval.Tentatively()()
 		owned, err := run.EvalAll(r.Eval, x.keys, b, keys)
 		complete = err == nil
 		if !complete {
@@ -176,6 +177,7 @@ const keyTraits = expr.ReadsRow | expr.ReadsOuterRow | expr.Immovable | expr.Cal
 // open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the
 // error, if a row gets that far.
 func (x *storedInput) open() bool {
+	defer x.r.Eval.Tentatively()()
 	h, null, err := run.HashKeys(x.r.Eval, x.outer, nil)
 	x.hash, x.chain, x.fill = h, x.table.First(h), 4
 	if null {

@@ -131,6 +131,12 @@ func stable(f *expr.Function) *expr.Function {
 	return f
 }
 
+// checksDomains marks a function that tests the constraints of domains, although the type of its result has none.
+func checksDomains(f *expr.Function) *expr.Function {
+	f.Calls |= expr.ChecksDomain
+	return f
+}
+
 // bySettings marks a function as stable because it depends on the settings of the session, and on nothing else.
 func bySettings(f *expr.Function) *expr.Function {
 	f.SettingsOnly = true

@@ -848,7 +848,7 @@ func jsonFunctions() []*expr.Function {
 		}),
 		defaults(named(fnN("json_strip_nulls", json, args(json, boolean), jsonStripNulls), "target", "strip_in_arrays"), types.False),
 		defaults(named(fnN("jsonb_strip_nulls", jsonb, args(jsonb, boolean), jsonbStripNulls), "target", "strip_in_arrays"), types.False),
-		stable(nullable(fnC("jsonb_populate_record_valid", boolean, args(anyelement, jsonb), populateIsValid))),
+		checksDomains(stable(nullable(fnC("jsonb_populate_record_valid", boolean, args(anyelement, jsonb), populateIsValid)))),
 		variadic(fn2("json_extract_path", json, json, textArray, jsonPath(false))),
 		variadic(fn2("json_extract_path_text", text, json, textArray, jsonPath(true))),
 		variadic(fn2("jsonb_extract_path", jsonb, jsonb, textArray, jsonbPath(false))),

@@ -54,6 +54,9 @@ func Functions[S any](host func(S) Host) []*expr.Function {
 			return run(&call{host: h, ec: ec, coll: h.Catalog(), typed: c, args: args})
 		})...)
 	}
+	for _, f := range all {
+		f.Calls |= expr.ChecksDomain.If(strings.HasPrefix(f.Name, "pg_input_"))
+	}
 	for signature, run := range setFunctions {
 		all = append(all, expr.SystemSetFunc(signature, func(s S, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
 			h := host(s)

@@ -106,6 +106,7 @@ func (s *asker) size(unit string, of []expr.Expr, assumed float64, measure func(
 
 // valueOf evaluates an expression for an estimate. It returns NULL for an error, which the execution reports if it matters.
 func valueOf(ec *expr.EvalContext, e expr.Expr) types.Datum {
+	defer ec.Tentatively()()
 	d, err := e.Eval(ec, nil)
 	if err != nil {
 		return types.Null

@@ -26,6 +26,7 @@ func (s *asker) decided(e expr.Expr) expr.Expr {
 	a := s.ask(plan.Question{
 		Key: expr.Key(e), Switch: true,
 		Ask: func(ec *expr.EvalContext) plan.Answer {
+			defer ec.Tentatively()()
 			switch d, err := e.Eval(ec, nil); {
 			case err != nil:
 				return 0
