@@ -68,9 +68,8 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 		defer h.s.planner.SkipInPath(s.Filling)()
 	}
 	var err error
-	if conversion := &s.Vars.Conversion; conversion.Tentative {
-		conversion.Tentative = false // one savepoint covers the nested calls
-		defer func() { conversion.Tentative = true }()
+	if conversion := &s.Vars.Conversion; conversion.SetTentative(false) { // one savepoint covers the nested calls
+		defer conversion.SetTentative(true)
 		err = h.atomically(func() error { return s.Within(in, f.Settings, body) })
 	} else {
 		err = s.Within(in, f.Settings, body)

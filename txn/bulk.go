@@ -107,8 +107,11 @@ func refusedWrites(ops []kv.Op) (refused []kv.Op) {
 // duplicate returns the duplicate-key error for the write w, which its range has refused because the key exists.
 func (r *reading) duplicate(ctx context.Context, w *kv.Op) error {
 	t := r.t
-	// The error tells the client that the row exists, so it counts as a read of the row. If the row is newer than the snapshot, the
-	// transaction must move its snapshot or fail, as after a locking read.
+	if r.isolation() == kv.RepeatableRead && w.TS > r.timestamp() { // as with Locking.AcceptNewer
+		return t.duplicateError(ctx, t.bulk.by, w.Seq, bytes.Clone(w.Key), bytes.Clone(w.Value))
+	}
+	// The error tells the client that the row exists, so it counts as a read of the row. If the row is newer than the snapshot, a
+	// SERIALIZABLE transaction must move its snapshot or fail, as after a locking read.
 	if err := r.catchUp(ctx, w.TS, w.Key, false); err != nil {
 		return err
 	}

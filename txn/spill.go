@@ -249,11 +249,14 @@ func (db *DB) sendBatch(ctx context.Context, b *kv.Batch) error {
 			}
 			return db.sendBatch(ctx, &second)
 		}
-		if !kv.IsAmbiguous(err) || attempt == attemptsMax {
+		// The outcome of the batch may stay unknown, but the transaction has certainly not committed. So no caller gets an ambiguous error.
+		switch {
+		case !kv.IsAmbiguous(err):
 			return err
-		}
-		if kv.Sleep(ctx, outcomePause) != nil {
-			return err
+		case kv.Sleep(ctx, outcomePause) != nil:
+			return context.Cause(ctx)
+		case attempt == attemptsMax:
+			return &kv.TxnAbortedError{ID: b.Txn.ID, Reason: "a range has not answered its writes"}
 		}
 	}
 }

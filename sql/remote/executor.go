@@ -216,18 +216,20 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	defer cancel()
 	switch {
 	case r.status == unknown:
-	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups):
+	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups) || s.Eval.Seed.IsSet(): // a seed survives the error
 		r.status = unsuitable
 	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)
-	case !a.isFinal(err):
-	case !a.req.txn.ReadsOutliveError():
+	case a.isFinal(err):
 		r.violation = []sqlstate.Error{*sqlstate.From(err)}
-	case r.txn.Undo(ctx, t) == nil: // even an error tells the client something about the rows, so the transaction must record the reads
-		r.status, r.violation = undone, []sqlstate.Error{*sqlstate.From(err)}
+	}
+	ends := r.status == unknown || r.failure != nil || r.violation != nil || cancelled
+	// Even an error or a timeout tells the client something about the rows, so the transaction must record the reads.
+	if ends && r.status != unknown && a.req.part.returns == statementResult && a.req.txn.ReadsOutliveError() && r.txn.Undo(ctx, t) == nil {
+		r.status = undone
 	}
 	a.Executor.ReleaseReserved(ctx)
-	if r.status == unknown || r.failure != nil || r.violation != nil || cancelled {
+	if ends {
 		r.draws = a.Executor.Draws()
 	} else {
 		a.Executor.UndoDraws(ctx)

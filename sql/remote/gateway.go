@@ -403,7 +403,7 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 	}
 	req.txn.Export(t, at.node, role)
 	var grace time.Duration
-	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) { // it may draw numbers
+	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) || req.txn.ReadsOutliveError() { // its numbers and reads may count
 		grace = outcomeGrace
 	}
 	// Do not send an outdated plan. The other node would use definitions that are newer than the snapshot.
@@ -463,7 +463,10 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 	if role == txn.SoleWriter {
 		s.Journal.Resume(req.journal)
 	}
-	return Outcome{}, g.errorOf(&r)
+	if err = g.errorOf(&r); err != nil && r.status != undone && req.txn.ReadsOutliveError() {
+		t.Rollback(s.Ctx) // the commit could not verify what the statement has read, so ROLLBACK TO must fail
+	}
+	return Outcome{}, err
 }
 
 // join merges the writes, reads and locks that another node has made for a statement into the session's transaction. If it returns false,

@@ -350,7 +350,7 @@ func (t *T) hasFixedBinary() bool {
 // ParseBinary reads the binary ("receive") form of a value of type t and applies t's modifier. The result may alias buf.
 // Malformed input gives the error 22P03 or an error specific to the type.
 func ParseBinary(t *T, buf []byte, s *Settings) (Datum, error) {
-	if s != nil && s.binaryEncoding != nil {
+	if s != nil && s.running.binaryEncoding != nil {
 		if d, ok, err := parseEncodedBinary(t, buf, s); ok {
 			return d, err
 		}

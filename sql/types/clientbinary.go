@@ -23,7 +23,7 @@ func ParseClientBinary(t *T, buf []byte, s *Settings) (Datum, error) {
 		return ParseBinary(t, buf, s)
 	}
 	own := *s
-	own.binaryEncoding = s.ClientEncoding
+	own.running.binaryEncoding = s.ClientEncoding
 	return ParseBinary(t, buf, &own)
 }
 
@@ -76,9 +76,9 @@ func parseEncodedBinary(t *T, buf []byte, s *Settings) (d Datum, ok bool, err er
 		return Null, false, nil
 	}
 	plain := *s
-	plain.binaryEncoding = nil
+	plain.running.binaryEncoding = nil
 	if isText {
-		if buf, err = s.binaryEncoding.Decode(buf); err != nil {
+		if buf, err = s.running.binaryEncoding.Decode(buf); err != nil {
 			return Null, true, err
 		}
 	}

@@ -52,13 +52,17 @@ type Settings struct {
 	BackslashEscapes bool
 	// XMLDocument means that xmloption is document.
 	XMLDocument bool
-	// ClientEncoding is client_encoding. Its users convert the text forms. binaryEncoding is set during ParseClientBinary.
-	ClientEncoding, binaryEncoding *charset.Encoding
+	// ClientEncoding is client_encoding. Its users convert the text forms.
+	ClientEncoding *charset.Encoding
 	// Now is the start of the transaction in microseconds since 2000-01-01 UTC. The inputs 'now', 'today', 'tomorrow' and
 	// 'yesterday' refer to it.
 	Now int64
-	// clock is set during ParseLiteral.
-	clock struct{ watched, read bool }
+	// running describes the conversion or evaluation that is in progress.
+	running struct {
+		clock          struct{ watched, read bool } // set during ParseLiteral
+		binaryEncoding *charset.Encoding            // set during ParseClientBinary
+		tentative      bool                         // see Tentatively
+	}
 	// Names resolves and prints the reg* types. If it is nil, only numbers and the names of built-in types are known.
 	Names Names
 	// Domains checks values against the constraints of domains. If it is nil, all values pass.
@@ -67,8 +71,6 @@ type Settings struct {
 	Casts any
 	// Literals is set while a statement is planned, and nil at all other times.
 	Literals *Literals
-	// Tentative is true while the caller may ignore an error. See Tentatively.
-	Tentative bool
 	// Meter limits the time and memory of conversions. If it is nil, only the size of each value and the heap limit them.
 	Meter *Meter
 }
@@ -77,9 +79,14 @@ type Settings struct {
 // expressions. Each call of a user-defined function then gets a savepoint. Otherwise, a caller could keep half the work of a SECURITY DEFINER
 // function that has failed: its rows, its settings and its cursors.
 func (s *Settings) Tentatively() (done func()) {
-	outer := s.Tentative
-	s.Tentative = true
-	return func() { s.Tentative = outer }
+	outer := s.SetTentative(true)
+	return func() { s.SetTentative(outer) }
+}
+
+// SetTentative sets the state that Tentatively announces, and returns the previous one.
+func (s *Settings) SetTentative(on bool) (was bool) {
+	was, s.running.tentative = s.running.tentative, on
+	return was
 }
 
 // Literals has what decides the values of a statement's literals. Each plan of a prepared statement begins with a copy of the last one, so
@@ -190,8 +197,8 @@ func DefaultSettings() *Settings {
 
 // readClock returns Now to an input function.
 func (s *Settings) readClock() int64 {
-	if s.clock.watched {
-		s.clock.read = true
+	if s.running.clock.watched {
+		s.running.clock.read = true
 	}
 	return s.Now
 }
@@ -207,9 +214,9 @@ func ParseLiteral(t *T, text string, s *Settings) (d Datum, readClock bool, err 
 		defer dateInputOf(s).applyTo(s)
 		s.Literals.applyTo(s)
 	}
-	outer := s.clock // the check of a domain may bind other literals
-	defer func() { s.clock = outer }()
-	s.clock.watched, s.clock.read = true, false
+	outer := s.running.clock // the check of a domain may bind other literals
+	defer func() { s.running.clock = outer }()
+	s.running.clock.watched, s.running.clock.read = true, false
 	d, err = ParseText(t, text, s)
-	return d, s.clock.read, err
+	return d, s.running.clock.read, err
 }

@@ -78,7 +78,8 @@ func (e *evaluation) inOrder(key keys.Key, ts hlc.Timestamp, id kv.TxnID) bool {
 // mayOverwrite checks that a write does not overwrite a version that the transaction has not seen. There are two cases:
 //   - The transaction has locked the key (Op.Lock) when its newest version was at Op.TS. The lock may have been lost since, so the key may
 //     have changed (I13).
-//   - The transaction has no lock. At REPEATABLE READ, it must then not overwrite a version that is newer than its snapshot.
+//   - The transaction has no lock. At REPEATABLE READ, it must then not overwrite a version that is newer than its snapshot. An insert
+//     (Op.IfAbsent) never overwrites a value, so it passes this check and fails as a duplicate.
 //
 // The second parameter is the current status of the transaction's lock on the key.
 func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {
@@ -111,7 +112,7 @@ func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {
 		return err
 	case o.Lock != kv.LockNone && n.TS > o.TS && !invariant.Mutated(invariant.ForgetLocks):
 		return e.changedUnderLock(o.Key, o.Seq, n.TS)
-	case o.Lock == kv.LockNone && changedSince(n, t.ReadTS):
+	case o.Lock == kv.LockNone && changedSince(n, t.ReadTS) && !(o.IfAbsent && n.Live):
 		return e.tooOld(o.Key, n.TS)
 	}
 	return nil

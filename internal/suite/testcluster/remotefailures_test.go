@@ -128,3 +128,91 @@ func TestErrorOnOtherNodeIsRead(t *testing.T) {
 		})
 	}
 }
+
+// TestTimeoutOnOtherNodeIsRead lets a function count the rows of a, and then wait for a lock in vain. Its read must take part in the
+// serial order, however the wait ends.
+func TestTimeoutOnOtherNodeIsRead(t *testing.T) {
+	const schema = `CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY); CREATE TABLE gate (id int PRIMARY KEY);
+		INSERT INTO a VALUES (1); INSERT INTO gate VALUES (1), (2);
+		CREATE FUNCTION peek() RETURNS void LANGUAGE plpgsql AS $$
+		BEGIN RAISE NOTICE '%', (SELECT count(*) FROM a); PERFORM FROM gate WHERE id = 1 FOR UPDATE; END $$`
+	for _, tc := range []struct{ name, set, code string }{
+		{"lock timeout", "SET LOCAL lock_timeout = 1000", "55P03"},
+		{"statement timeout", "SET LOCAL statement_timeout = 1000", "57014"},
+		{"deadlock", "SELECT", "40P01"},
+		{"lost answer", "SET LOCAL statement_timeout = 1000", "57014"},
+	} {
+		for _, conflicts := range []bool{true, false} {
+			t.Run(fmt.Sprint(tc.name, " ", conflicts), func(t *testing.T) {
+				Simulate(t, func(t *testing.T) {
+					c, first := startAway(t, schema, nil)
+					requestsOf(t, c, first, "SELECT peek()")
+					require.Equal(t, "n2", runsOn(t, first, "SELECT peek()"))
+					holder := connect(t, c, 3)
+					exec(t, holder, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT FROM gate WHERE id = 1 FOR UPDATE")
+					exec(t, first, "BEGIN ISOLATION LEVEL SERIALIZABLE; "+tc.set+"; SAVEPOINT s; SELECT FROM gate WHERE id = 2 FOR UPDATE")
+					peeked, locked := blocked(t, first, "SELECT peek()"), func() string { return "" }
+					switch tc.name {
+					case "deadlock":
+						_, locked = begun(t, holder, "SELECT FROM gate WHERE id = 2 FOR UPDATE")
+					case "lost answer":
+						c.Partition(1)
+					}
+					require.Equal(t, tc.code, peeked())
+					c.Heal()
+					_, err := first.Exec(t.Context(), "ROLLBACK TO s")
+					if tc.name == "lost answer" {
+						require.Equal(t, "40001", SQLState(err))
+						return
+					}
+					require.NoError(t, err)
+					locked()
+					exec(t, holder, "ROLLBACK")
+					want := ""
+					if conflicts {
+						exec(t, holder, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT count(*) FROM b; DELETE FROM a; COMMIT")
+						want = "40001"
+					}
+					_, err = first.Exec(t.Context(), "INSERT INTO b VALUES (1); COMMIT")
+					require.Equal(t, want, SQLState(err))
+				})
+			})
+		}
+	}
+}
+
+// TestSeedSurvivesErrorOnOtherNode calls setseed in a function that then fails. As in PostgreSQL, the seed stays.
+func TestSeedSurvivesErrorOnOtherNode(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		_, s := startAway(t, `CREATE TABLE t AS SELECT 0 v; CREATE FUNCTION seeds(fails bool) RETURNS void LANGUAGE plpgsql AS $$
+			BEGIN UPDATE t SET v = 1; IF fails THEN PERFORM setseed(0.5); RAISE 'no'; END IF; END $$`, nil)
+		exec(t, s, "SET spanlite.remote_execution = always")
+		for range 3 {
+			exec(t, s, "SELECT seeds(false)")
+		}
+		_, err := s.Exec(t.Context(), "SELECT seeds(true)")
+		require.Equal(t, "P0001", SQLState(err))
+		got := exec(t, s, "SELECT random()")
+		exec(t, s, "SELECT setseed(0.5)")
+		require.Equal(t, exec(t, s, "SELECT random()"), got)
+	})
+}
+
+// TestErrorsOfSpilledInsert checks that an INSERT which has sent its rows to another node fails like a small one.
+func TestErrorsOfSpilledInsert(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
+		other := connect(t, c, 3)
+		exec(t, s, "SET spanlite.remote_execution = off; SET statement_timeout = 2000")
+		exec(t, s, "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT FROM t; SAVEPOINT s")
+		exec(t, other, "BEGIN; INSERT INTO t VALUES (19000)")
+		for _, want := range []string{"57014", "23505"} {
+			_, err := s.Exec(t.Context(), "INSERT INTO t SELECT generate_series(1, 60000)")
+			require.Equal(t, want, SQLState(err))
+			exec(t, s, "ROLLBACK TO s")
+			exec(t, other, "COMMIT")
+		}
+		exec(t, s, "COMMIT")
+		require.Equal(t, [][]string{{"19000"}}, exec(t, s, "TABLE t"))
+	})
+}

@@ -48,15 +48,19 @@ func (c *call) names() Names             { return Names{c.host} }
 // Functions defines the system functions of this package. host returns the Host of a session.
 func Functions[S any](host func(S) Host) []*expr.Function {
 	var all []*expr.Function
-	for signature, run := range functions {
-		all = append(all, expr.SystemFunc(signature, func(s S, ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
-			h := host(s)
-			return run(&call{host: h, ec: ec, coll: h.Catalog(), typed: c, args: args})
-		})...)
+	add := func(table map[string]body, traits expr.Traits) {
+		for signature, run := range table {
+			for _, f := range expr.SystemFunc(signature, func(s S, ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
+				h := host(s)
+				return run(&call{host: h, ec: ec, coll: h.Catalog(), typed: c, args: args})
+			}) {
+				f.Calls |= traits
+				all = append(all, f)
+			}
+		}
 	}
-	for _, f := range all {
-		f.Calls |= expr.ChecksDomain.If(strings.HasPrefix(f.Name, "pg_input_"))
-	}
+	add(functions, 0)
+	add(inputChecks, expr.ChecksDomain)
 	for signature, run := range setFunctions {
 		all = append(all, expr.SystemSetFunc(signature, func(s S, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
 			h := host(s)
@@ -71,6 +75,12 @@ func Functions[S any](host func(S) Host) []*expr.Function {
 
 // body implements a function that returns one value.
 type body = func(*call) (types.Datum, error)
+
+// inputChecks are the functions that convert a text to any type. So they may test the constraints of domains.
+var inputChecks = map[string]body{
+	"pg_input_is_valid(text, text) returns bool": (*call).inputIsValid,
+	"pg_input_error_info(value text, type_name text) returns (message text, detail text, hint text, sql_error_code text)": (*call).inputErrorInfo,
+}
 
 // printsSQL makes the result of a function follow standard_conforming_strings. Dumps rely on this.
 func printsSQL(print body) body {
@@ -106,11 +116,8 @@ var functions = map[string]body{
 	"pg_sequence_parameters(oid) returns (start_value int8, minimum_value int8, maximum_value int8, increment int8, " +
 		"cycle_option bool, cache_size int8, data_type oid)": (*call).sequenceParameters,
 
-	"pg_input_is_valid(text, text) returns bool": (*call).inputIsValid,
-	"to_regtypemod(text) returns int4":           (*call).typeModifier,
-	"pg_basetype(regtype) returns regtype":       (*call).baseType,
-
-	"pg_input_error_info(value text, type_name text) returns (message text, detail text, hint text, sql_error_code text)": (*call).inputErrorInfo,
+	"to_regtypemod(text) returns int4":     (*call).typeModifier,
+	"pg_basetype(regtype) returns regtype": (*call).baseType,
 
 	"row_security_active(oid) (text) returns bool": func(c *call) (types.Datum, error) {
 		d, _, err := c.privilegeObject(c.coll, "table", c.args[0])
