@@ -134,6 +134,9 @@ func (s *Session) stepAgain(between [][]byte) error {
 		}
 		st.before = s.state.Client.Mark()
 		s.block.enterImplicit(p.stmt.AST)
+		if err := s.block.checkDomainsAgain(&p); err != nil {
+			return err
+		}
 		if err := s.executePortal(&p, st.rowsMax, execution{extended: true}); err != nil {
 			return err
 		}

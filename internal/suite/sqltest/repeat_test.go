@@ -201,6 +201,27 @@ func TestPipelineIsRepeated(t *testing.T) {
 	require.Equal(t, []string{"[1]", "[23]", "[100]"}, rows)
 }
 
+// TestRepeatedPipelineChecksDomains has a parameter whose domain writes a row at Bind. The repetition must write this row again.
+func TestRepeatedPipelineChecksDomains(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := startNode(t, inMemory())
+	a, b := sqlclient.Connect(t, ctx, n), sqlclient.Connect(t, ctx, n)
+	a.Must(ctx, `CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0); CREATE TABLE log (v int);
+		CREATE FUNCTION logs(v int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN INSERT INTO log VALUES (v); RETURN true; END';
+		CREATE DOMAIN logged AS int CHECK (logs(VALUE))`)
+	b.Must(ctx, "SET default_transaction_isolation = 'repeatable read'")
+	a.Must(ctx, "BEGIN; UPDATE t SET v = 1")
+	pipeline := b.Conn.StartPipeline(ctx)
+	pipeline.SendQueryParams("SELECT v FROM t", nil, nil, nil, nil)
+	pipeline.SendQueryParams("UPDATE t SET v = v + $1::logged", [][]byte{[]byte("10")}, nil, nil, nil)
+	require.NoError(t, pipeline.Sync())
+	sqlclient.AwaitBlocked(t, ctx, a, b)
+	a.Must(ctx, "COMMIT")
+	require.NoError(t, pipeline.Close())
+	sqlclient.RequireRows(t, ctx, a, "SELECT v, (SELECT count(*) FROM log) FROM t", "[11 1]")
+}
+
 // TestPipelineWithCloseIsNotRepeated closes a statement that an earlier step has used. A second attempt would miss it, or run its successor.
 func TestPipelineWithCloseIsNotRepeated(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
