@@ -257,12 +257,24 @@ func checkNestedFields(d Descriptor) error {
 // descriptor to their current definitions.
 func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 	var owners []Descriptor
-	holds(d, func(oid types.OID) bool {
+	keep := func(oid types.OID) bool {
 		if o := c.typeOwner(oid); o != nil && c.changed[o.Head().ID] == nil && !slices.Contains(c.shared, o.Head().ID) && !slices.Contains(owners, o) {
 			owners = append(owners, o)
 		}
 		return false
-	})
+	}
+	holds(d, keep)
+	switch d.(type) {
+	case *Function, *Cast, *Operator, *OperatorGroup:
+		// These only name their types. A concurrent DROP finds the object once it has committed, so only a new one needs the locks.
+		if c.src.Snapshot().ByID(d.Head().ID) == nil {
+			for _, id := range References(d) {
+				if id >= FirstUserID && types.ByOID(types.OID(id)) == nil && c.typeAnywhere(types.OID(id)) != nil {
+					keep(types.OID(id))
+				}
+			}
+		}
+	}
 	stale := false
 	for _, o := range owners {
 		h := o.Head()

@@ -17,8 +17,9 @@ import (
 // FindDependents finds everything that depends on the targets, and locks the descriptors of the tables to drop.
 func (d *Dropper) FindDependents() error {
 	parts, seen := d.Parts, d.Seen
-	_, err := d.Txn.LockFound(func() (tables []*catalog.Table, err error) {
-		d.Parts, d.Seen = slices.Clone(parts), maps.Clone(seen)
+	var searched uint64 // the generation of the catalog in which find has searched
+	find := func() (tables []*catalog.Table, err error) {
+		d.Parts, d.Seen, searched = slices.Clone(parts), maps.Clone(seen), d.Txn.Catalog.Generation()
 		for i, t := range d.Targets {
 			if now := d.Txn.Catalog.Table(t.Head().ID); now != nil {
 				d.Targets[i] = now
@@ -38,11 +39,39 @@ func (d *Dropper) FindDependents() error {
 			}
 		}
 		return tables, nil
-	})
+	}
+	_, err := d.Txn.LockFound(find)
+	for known := -1; err == nil && known != len(d.Parts); {
+		known = len(d.Parts)
+		if err = d.awaitRowTypeUsers(); err == nil && d.Txn.Catalog.Generation() != searched {
+			_, err = d.Txn.LockFound(find)
+		}
+	}
 	for _, p := range d.Parts {
 		d.Txn.Attempt.noteDependent(p.Obj)
 	}
 	return err
+}
+
+// awaitRowTypeUsers waits for the transactions that are creating an object with the row type of a relation to drop, and reads their changes.
+// They hold only a shared lock on its descriptor, so its version does not show that the catalog snapshot lacks a dependent.
+func (d *Dropper) awaitRowTypeUsers() error {
+	x, shared := d.Txn, false
+	for _, p := range d.Parts {
+		if _, ok := p.Obj.(catalog.Relation); !ok || p.Kind != WholeObject || x.Catalog.Temps().IsPrivate(p.ID) {
+			continue
+		}
+		shared = true
+		if _, ok := p.Obj.(*catalog.View); ok { // LockFound has locked the tables
+			if _, err := x.Attempt.Mutable(x, p.ID); err != nil {
+				return err
+			}
+		}
+	}
+	if !shared {
+		return nil
+	}
+	return x.Node.Config.Source.RefreshIfBehind(x.Ctx)
 }
 
 // collect finds everything that depends on the targets in the present catalog snapshot.

@@ -27,8 +27,11 @@ func errNoObject(id catalog.ID) error {
 func (x *Txn) LockDependencies(d catalog.Dependent) error {
 	for _, dep := range d.Dependencies() {
 		if !catalog.IsExtensionObject(dep.ID) {
-			if _, err := x.Catalog.LockShared(x.Ctx, dep.ID); err != nil {
+			stored := dep.ID >= catalog.FirstUserID && x.Catalog.ByID(dep.ID) != nil // an array type, for example, has no descriptor
+			if exists, err := x.Catalog.LockShared(x.Ctx, dep.ID); err != nil {
 				return err
+			} else if stored && !exists {
+				return errNoObject(dep.ID)
 			}
 			continue
 		}
