@@ -62,13 +62,21 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"DROP TYPE mood CASCADE", "CREATE CAST (mood AS bytea) WITH INOUT"},
 			{"DROP TYPE mood CASCADE", "CREATE AGGREGATE fn2(mood) (sfunc = enum_larger, stype = mood)"},
 			{"DROP TYPE mood CASCADE", "CREATE CAST (mood[] AS bytea) WITH INOUT"},
+			// In the next three pairs, the second statement waits for a name, and loses its type before it can lock it.
+			{"CREATE CAST (mood AS bytea) WITH INOUT; DROP TYPE mood CASCADE", "CREATE CAST (mood AS bytea) WITH INOUT"},
+			{"CREATE FUNCTION fn2(mood) RETURNS int RETURN 1; DROP TYPE mood CASCADE", "CREATE FUNCTION fn2(mood) RETURNS int RETURN 2"},
+			{"CREATE AGGREGATE fn2(mood) (sfunc = enum_larger, stype = mood); DROP TYPE mood CASCADE",
+				"CREATE AGGREGATE fn2(mood) (sfunc = enum_smaller, stype = mood)"},
 			{"DROP TABLE u; CREATE TABLE u ()", "GRANT SELECT ON u TO idle"},
 			{"CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p", "CREATE TABLE fresh (LIKE w)"},
 			{"DROP VIEW w CASCADE; CREATE VIEW w AS SELECT id, v FROM p", "CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p"},
 		} {
 			for i := range pair {
-				track.reset()
-				track.check(race{a: []string{pair[i]}, b: pair[1-i], node: 2, role: "NONE", level: "read committed"})
+				// On the node of A, the catalog snapshot changes while B waits. On another node, it is behind when the wait ends.
+				for _, node := range []int{1, 2} {
+					track.reset()
+					track.check(race{a: []string{pair[i]}, b: pair[1-i], node: node, role: "NONE", level: "read committed"})
+				}
 			}
 		}
 	})

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/lists"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -144,28 +145,37 @@ func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
 	})
 }
 
-// LockFound locks the descriptors of the tables that find returns. While it waits for a lock, another transaction may give the
-// table a child or a foreign key. So LockFound calls find again until its result is based on locked versions only.
-func (x *Txn) LockFound(find func() ([]*catalog.Table, error)) ([]*catalog.Table, error) {
+// LockFound locks the descriptors of the relations that find returns. While it waits for a lock, another transaction may give a
+// table a child or a foreign key, or create a function with its row type. So LockFound calls find again, until find has searched
+// a catalog snapshot that is newer than all these locks.
+func (x *Txn) LockFound[R catalog.Relation](find func() ([]R, error)) ([]R, error) {
+	source, locked := x.Node.Config.Source, map[catalog.ID]bool{}
 	for {
-		tables, err := find()
+		searched := source.Snapshot()
+		found, err := find()
 		if err != nil {
 			return nil, err
 		}
-		current := true
+		mayBeBehind := false
 		// The ascending order avoids deadlocks.
-		for _, t := range slices.SortedFunc(slices.Values(tables), func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) }) {
-			now, err := x.Attempt.Mutable(x, t.ID)
-			if err != nil {
+		for _, id := range slices.Sorted(slices.Values(lists.Map(found, func(r R) catalog.ID { return r.Head().ID }))) {
+			if locked[id] {
+				continue
+			}
+			if _, err := x.Attempt.Mutable(x, id); err != nil {
 				return nil, err
 			}
-			current = current && now != nil && now.Head().Version <= t.Version
+			locked[id], mayBeBehind = true, mayBeBehind || !x.Catalog.Temps().IsPrivate(id)
 		}
-		if current {
-			return tables, nil
+		if !mayBeBehind {
+			return found, nil
 		}
-		if err := x.Node.Config.Source.Refresh(x.Ctx); err != nil {
+		// The creator of a function holds only a shared lock on the descriptor, so the version does not show that the snapshot is behind.
+		if err := source.RefreshIfBehind(x.Ctx); err != nil {
 			return nil, err
+		}
+		if source.Snapshot() == searched {
+			return found, nil
 		}
 	}
 }

@@ -14,12 +14,11 @@ import (
 
 // This file finds the objects and parts that depend on the targets of a DROP statement.
 
-// FindDependents finds everything that depends on the targets, and locks the descriptors of the tables to drop.
+// FindDependents finds everything that depends on the targets, and locks the descriptors of the tables and views to drop.
 func (d *Dropper) FindDependents() error {
 	parts, seen := d.Parts, d.Seen
-	var searched uint64 // the generation of the catalog in which find has searched
-	find := func() (tables []*catalog.Table, err error) {
-		d.Parts, d.Seen, searched = slices.Clone(parts), maps.Clone(seen), d.Txn.Catalog.Generation()
+	_, err := d.Txn.LockFound(func() (relations []catalog.Relation, err error) {
+		d.Parts, d.Seen = slices.Clone(parts), maps.Clone(seen)
 		for i, t := range d.Targets {
 			if now := d.Txn.Catalog.Table(t.Head().ID); now != nil {
 				d.Targets[i] = now
@@ -29,49 +28,24 @@ func (d *Dropper) FindDependents() error {
 			return nil, err
 		}
 		for _, p := range d.Parts {
-			t := catalog.TableInRanges(p.Obj)
-			if t == nil || p.Kind != WholeObject || d.Txn.Catalog.Table(t.ID) == nil {
+			if p.Kind != WholeObject {
 				continue
 			}
-			tables = append(tables, t)
-			if parent := d.Txn.Catalog.Table(t.Parent); parent != nil && !d.Seen[PartKey{ID: parent.ID}] {
-				tables = append(tables, parent) // other statements lock the parent first, too
+			if v, ok := p.Obj.(*catalog.View); ok {
+				relations = append(relations, v)
+			} else if t := catalog.TableInRanges(p.Obj); t != nil && d.Txn.Catalog.Table(t.ID) != nil {
+				relations = append(relations, t)
+				if parent := d.Txn.Catalog.Table(t.Parent); parent != nil && !d.Seen[PartKey{ID: parent.ID}] {
+					relations = append(relations, parent) // other statements lock the parent first, too
+				}
 			}
 		}
-		return tables, nil
-	}
-	_, err := d.Txn.LockFound(find)
-	for known := -1; err == nil && known != len(d.Parts); {
-		known = len(d.Parts)
-		if err = d.awaitRowTypeUsers(); err == nil && d.Txn.Catalog.Generation() != searched {
-			_, err = d.Txn.LockFound(find)
-		}
-	}
+		return relations, nil
+	})
 	for _, p := range d.Parts {
 		d.Txn.Attempt.noteDependent(p.Obj)
 	}
 	return err
-}
-
-// awaitRowTypeUsers waits for the transactions that are creating an object with the row type of a relation to drop, and reads their changes.
-// They hold only a shared lock on its descriptor, so its version does not show that the catalog snapshot lacks a dependent.
-func (d *Dropper) awaitRowTypeUsers() error {
-	x, shared := d.Txn, false
-	for _, p := range d.Parts {
-		if _, ok := p.Obj.(catalog.Relation); !ok || p.Kind != WholeObject || x.Catalog.Temps().IsPrivate(p.ID) {
-			continue
-		}
-		shared = true
-		if _, ok := p.Obj.(*catalog.View); ok { // LockFound has locked the tables
-			if _, err := x.Attempt.Mutable(x, p.ID); err != nil {
-				return err
-			}
-		}
-	}
-	if !shared {
-		return nil
-	}
-	return x.Node.Config.Source.RefreshIfBehind(x.Ctx)
 }
 
 // collect finds everything that depends on the targets in the present catalog snapshot.

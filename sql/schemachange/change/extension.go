@@ -26,22 +26,18 @@ func errNoObject(id catalog.ID) error {
 // LockDependencies keeps others from dropping the objects that a new one needs.
 func (x *Txn) LockDependencies(d catalog.Dependent) error {
 	for _, dep := range d.Dependencies() {
-		if !catalog.IsExtensionObject(dep.ID) {
-			stored := dep.ID >= catalog.FirstUserID && x.Catalog.ByID(dep.ID) != nil // an array type, for example, has no descriptor
-			if exists, err := x.Catalog.LockShared(x.Ctx, dep.ID); err != nil {
+		id := dep.ID
+		if catalog.IsExtensionObject(id) {
+			e, err := x.ExtensionOf(id)
+			if err != nil {
 				return err
-			} else if stored && !exists {
-				return errNoObject(dep.ID)
 			}
-			continue
+			id = e.ID
 		}
-		e, err := x.ExtensionOf(dep.ID)
-		if err != nil {
+		stored := id >= catalog.FirstUserID && x.Catalog.ByID(id) != nil // an array type, for example, has no descriptor
+		if exists, err := x.Catalog.LockShared(x.Ctx, id); err != nil {
 			return err
-		}
-		if exists, err := x.Catalog.LockShared(x.Ctx, e.ID); err != nil {
-			return err
-		} else if !exists {
+		} else if stored && !exists {
 			return errNoObject(dep.ID)
 		}
 	}

@@ -61,9 +61,6 @@ func Create(x *change.Txn, stmt *ast.CreateFunction) error {
 	if err := cmp.Or(functionResult(x, f, stmt), checkPseudoParams(f)); err != nil {
 		return err
 	}
-	if err := x.Catalog.KeepTypes(x.Ctx, f); err != nil { // before any wait, during which they could be dropped
-		return err
-	}
 	if err := functionOptions(x, f, stmt.Options); err != nil {
 		return err
 	}

@@ -21,7 +21,9 @@ UNION ALL SELECT (objid::regclass, refobjid::regclass, refobjsubid)::text FROM p
 UNION ALL SELECT (typnamespace::regnamespace, typname, typowner::regrole, typacl, typbasetype::regtype, typnotnull, typdefault,
   obj_description(oid, 'pg_type'))::text FROM pg_type WHERE typnamespace IN (TABLE n) AND typtype IN ('d', 'e')
 UNION ALL SELECT (enumtypid::regtype, array_agg(enumlabel ORDER BY enumsortorder))::text FROM pg_enum GROUP BY enumtypid
-UNION ALL SELECT (pg_get_functiondef(oid), proowner::regrole, proacl, obj_description(oid, 'pg_proc'))::text FROM pg_proc WHERE pronamespace IN (TABLE n)
+UNION ALL SELECT (oid::regprocedure, CASE WHEN prokind <> 'a' THEN pg_get_functiondef(oid) END, proowner::regrole, proacl, obj_description(oid, 'pg_proc'))::text
+  FROM pg_proc WHERE pronamespace IN (TABLE n)
+UNION ALL SELECT (castsource::regtype, casttarget::regtype)::text FROM pg_cast WHERE oid >= 16384
 UNION ALL SELECT rolname::text FROM pg_roles WHERE rolname !~ '^pg_'
 UNION ALL SELECT (roleid::regrole, member::regrole, grantor::regrole)::text FROM pg_auth_members WHERE roleid::regrole::text !~ '^pg_'
 UNION ALL SELECT (defaclrole::regrole, defaclacl)::text FROM pg_default_acl
