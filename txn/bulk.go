@@ -107,20 +107,18 @@ func refusedWrites(ops []kv.Op) (refused []kv.Op) {
 // duplicate returns the duplicate-key error for the write w, which its range has refused because the key exists.
 func (r *reading) duplicate(ctx context.Context, w *kv.Op) error {
 	t := r.t
-	if r.isolation() == kv.RepeatableRead && w.TS > r.timestamp() { // as with Locking.AcceptNewer
-		return t.duplicateError(ctx, t.bulk.by, w.Seq, bytes.Clone(w.Key), bytes.Clone(w.Value))
-	}
-	// The error tells the client that the row exists, so it counts as a read of the row. If the row is newer than the snapshot, a
-	// SERIALIZABLE transaction must move its snapshot or fail, as after a locking read.
-	if err := r.catchUp(ctx, w.TS, w.Key, false); err != nil {
-		return err
-	}
-	// The duplicate-key error reveals that the key exists, and the client may act on this after a rollback to a savepoint. So the refused
-	// write counts as a read, and its key goes into the read set. A real read would also be in the leaseholder's timestamp cache, but this
-	// one is not. noteLagging makes the next refresh of the reads add it there.
-	if w.TS != 0 && t.meta.Isolation != kv.ReadCommitted {
-		r.noteRead(w.Key, nil)
-		t.noteLagging(laggingRead{span: keys.Span{Start: w.Key}, upTo: w.TS})
+	// The error reveals that the key exists, and the client may act on this after a rollback to a savepoint. So the refused write counts as
+	// a read. Only REPEATABLE READ may see a row that is newer than its snapshot in this way, as with Locking.AcceptNewer.
+	if r.isolation() != kv.RepeatableRead || w.TS <= r.timestamp() {
+		// A SERIALIZABLE transaction must move its snapshot to the row or fail, as after a locking read.
+		if err := r.catchUp(ctx, w.TS, w.Key, false); err != nil {
+			return err
+		}
+		// A real read would also be in the leaseholder's timestamp cache. noteLagging makes the next refresh of the reads add this one there.
+		if w.TS != 0 && t.meta.Isolation != kv.ReadCommitted {
+			r.noteRead(w.Key, nil)
+			t.noteLagging(laggingRead{span: keys.Span{Start: w.Key}, upTo: w.TS})
+		}
 	}
 	return t.duplicateError(ctx, t.bulk.by, w.Seq, bytes.Clone(w.Key), bytes.Clone(w.Value))
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -185,6 +186,30 @@ func TestSpillLostAnswer(t *testing.T) {
 		require.True(t, lost.Load())
 		require.Equal(t, want, c.now("a", "z"))
 	}
+}
+
+// TestSpillWithoutAnswers checks that a transaction gives up if no answer to its spill arrives. It has not tried to commit, so its error
+// must not be ambiguous.
+func TestSpillWithoutAnswers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, txn.Config{BufferBytesMax: 100}, "m")
+		c.inject(func(_ *member, b *kv.Batch) fault {
+			if has(b, kv.OpPut) {
+				return loseAnswer
+			}
+			return deliver
+		})
+		tx := c.db.Begin(committed)
+		var err error
+		for i := 0; i < 20 && err == nil; i++ {
+			err = write(t.Context(), tx, fmt.Sprintf("k%02d", i), "0123456789")
+		}
+		require.ErrorAs(t, err, new(*kv.TxnAbortedError))
+		require.False(t, kv.IsAmbiguous(err))
+		require.Error(t, tx.Commit(t.Context()))
+		tx.Close()
+		require.Empty(t, c.now("a", "z"))
+	})
 }
 
 // oldLeaseholders is a kv.Sender whose replies lack the timestamp of a transaction record, and that refuses conditions in a one-phase
