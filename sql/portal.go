@@ -271,11 +271,13 @@ func (b *block) checkDomainsAgain(p *portal) error {
 	if p.checksDomains() && b.state.Txn.KV == nil {
 		b.beginForDomains(p)
 	}
+	before := b.state.Client.Mark()
 	for i, d := range p.params {
 		if err := b.state.Vars.Conversion.CheckDomainsIn(p.ParameterType(i), d); err != nil {
 			return err
 		}
 	}
+	b.state.Client.Rewind(before) // the answers to Bind already have the notices of the checks
 	return nil
 }
 

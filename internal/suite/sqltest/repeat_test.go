@@ -201,14 +201,22 @@ func TestPipelineIsRepeated(t *testing.T) {
 	require.Equal(t, []string{"[1]", "[23]", "[100]"}, rows)
 }
 
-// TestRepeatedPipelineChecksDomains has a parameter whose domain writes a row at Bind. The repetition must write this row again.
+// TestRepeatedPipelineChecksDomains has a parameter whose domain writes a row at Bind. The repetition must write this row again,
+// but the client must get the notice of the domain only once.
 func TestRepeatedPipelineChecksDomains(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	n := startNode(t, inMemory())
-	a, b := sqlclient.Connect(t, ctx, n), sqlclient.Connect(t, ctx, n)
+	cfg, err := pgconn.ParseConfig(n.URL())
+	require.NoError(t, err)
+	notices := 0
+	cfg.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { notices++ }
+	conn, err := pgconn.ConnectConfig(ctx, cfg)
+	require.NoError(t, err)
+	defer conn.Close(ctx)
+	a, b := sqlclient.Connect(t, ctx, n), sqlclient.Client{T: t, Conn: conn}
 	a.Must(ctx, `CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0); CREATE TABLE log (v int);
-		CREATE FUNCTION logs(v int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN INSERT INTO log VALUES (v); RETURN true; END';
+		CREATE FUNCTION logs(v int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN INSERT INTO log VALUES (v); RAISE NOTICE ''checked''; RETURN true; END';
 		CREATE DOMAIN logged AS int CHECK (logs(VALUE))`)
 	b.Must(ctx, "SET default_transaction_isolation = 'repeatable read'")
 	a.Must(ctx, "BEGIN; UPDATE t SET v = 1")
@@ -220,6 +228,7 @@ func TestRepeatedPipelineChecksDomains(t *testing.T) {
 	a.Must(ctx, "COMMIT")
 	require.NoError(t, pipeline.Close())
 	sqlclient.RequireRows(t, ctx, a, "SELECT v, (SELECT count(*) FROM log) FROM t", "[11 1]")
+	require.Equal(t, 1, notices)
 }
 
 // TestPipelineWithCloseIsNotRepeated closes a statement that an earlier step has used. A second attempt would miss it, or run its successor.
