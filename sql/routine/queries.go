@@ -378,11 +378,12 @@ func (x *interpreter) start(p Plan, st ast.Statement, args Arguments, read func(
 		}
 	}
 	args.Values = slices.Clone(args.Values) // the caller reuses them before the statement ends
-	rows, err := x.query(x.ec, x.volatile(), p, args, read)
-	if err == nil && len(rows.columns) == 0 && !returnsRows(st) {
-		rows.withoutResult = st
-	}
-	return rows, err
+	return x.query(x.ec, x.volatile(), p, args, func(rows *source) error {
+		if len(rows.columns) == 0 && !returnsRows(st) {
+			rows.withoutResult = st
+		}
+		return read(rows)
+	})
 }
 
 // query starts a plan, and calls read. The query may start over until read returns, so read may be called several times. It must take

@@ -240,15 +240,17 @@ func (x *interpreter) forRows(st *plpgsql.ForRows) (flow, error) {
 	if x.from.mayCommit { // PostgreSQL reads no row early where the loop could commit
 		first, later = 1, 1
 	}
-	rows, err := x.open(&st.Query, func(rows *source) error { return rows.readAndSuspend(first, x.volatile()) })
+	rows, err := x.open(&st.Query, func(rows *source) error {
+		if rows.withoutResult != nil {
+			return errNoResult(rows.withoutResult)
+		}
+		return rows.readAndSuspend(first, x.volatile())
+	})
 	if err != nil {
 		return flow{}, err
 	}
 	rows.ofLoop, x.suspended = true, append(x.suspended, rows)
 	defer x.endSuspended(rows)
-	if rows.withoutResult != nil {
-		return flow{}, errNoResult(rows.withoutResult)
-	}
 	return x.forLoop(st.Label, func() (bool, error) {
 		if len(rows.ahead) == 0 {
 			if err := rows.readAhead(later); err != nil {

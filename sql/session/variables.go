@@ -119,6 +119,9 @@ func (vs *Variables) reset(name string, local bool) error {
 // settingText converts the values of a SET statement to the text of the setting. In a list of names, it quotes elements where
 // necessary.
 func settingText(st *ast.Set) (string, error) {
+	if len(st.Values) > 1 && !settings.TakesList(st.Name) {
+		return "", sqlstate.New(sqlstate.InvalidParameterValue, "SET %s takes only one argument", st.Name)
+	}
 	list := strings.EqualFold(st.Name, "search_path")
 	var b strings.Builder
 	for i, v := range st.Values {

@@ -36,6 +36,21 @@ var flags = []struct {
 		shared_memory_size_in_huge_pages wal_segment_size`)},
 }
 
+// listVariables are the variables of PostgreSQL that have the flag GUC_LIST_INPUT.
+var listVariables = strings.Fields(`createrole_self_grant datestyle debug_io_direct listen_addresses local_preload_libraries log_connections
+	log_destination oauth_validator_libraries output_plugin_libraries restrict_nonsystem_relation_kind search_path session_preload_libraries
+	shared_preload_libraries synchronized_standby_slots synchronous_standby_names temp_tablespaces unix_socket_directories
+	wal_consistency_checking`)
+
+// TakesList reports whether SET accepts several values for a variable. The text variables of Spanlite and of extensions accept them, and
+// check the joined text themselves.
+func TakesList(name string) bool {
+	if v, ok := Lookup(name); ok && strings.Contains(name, ".") {
+		return v.Kind == String
+	}
+	return slices.Contains(listVariables, strings.ToLower(name))
+}
+
 // Flags returns the names of a variable's flags. ok is false if there is no such variable.
 func Flags(name string) (names []string, ok bool) {
 	v, ok := Lookup(name)

@@ -456,6 +456,8 @@ func parseRecordText(t *T, text string, s *Settings) (Datum, error) {
 			if d, err = ParseText(f.Type, stringOf(buf), s); err != nil {
 				return Null, err
 			}
+		} else if err := checkNull(f.Type, s); err != nil {
+			return Null, err
 		}
 		r.Append(f.Name, f.Type, d)
 	}

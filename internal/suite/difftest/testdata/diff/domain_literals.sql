@@ -41,3 +41,15 @@ SELECT ARRAY[3]::bounded[], ROW(3, NULL)::bounded_values;
 CALL add_bounded();
 SELECT 3::bounded WHERE false;
 SELECT CASE WHEN one > 100 THEN 3::bounded END FROM bounded_values;
+
+-- The text of a composite value checks the domain of an omitted field.
+create domain present as int check (value is not null);
+create domain required as int not null;
+create type with_present as (a present, b int);
+create type with_required as (a required, b int);
+-- @each holder = with_present | with_required
+select '(,1)'::{holder};
+select '(1,)'::{holder};
+select '(,1)'::text::{holder};
+select '{"(,1)"}'::{holder}[];
+select pg_input_is_valid('(,1)', '{holder}');

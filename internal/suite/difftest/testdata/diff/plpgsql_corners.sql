@@ -94,3 +94,9 @@ create function to_names(int) returns names language plpgsql as $$begin return r
 create cast (int as names) with function to_names as assignment;
 create function converted() returns names language plpgsql as $$declare n names; i int := 7; begin n := i; return n; end$$;
 select converted();
+
+-- A loop refuses a statement without a result before it runs.
+create table not_returned (n bigint);
+create sequence not_drawn;
+do $$ declare r record; begin for r in insert into not_returned values (nextval('not_drawn')) loop end loop; end $$;
+select is_called from not_drawn;

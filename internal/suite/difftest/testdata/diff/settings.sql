@@ -100,3 +100,9 @@ reset {custom};
 -- NULL resets a setting.
 set lock_timeout = '5s';
 select set_config('lock_timeout', null, false), set_config('app.never_set', null, false);
+
+-- Only some settings are lists.
+set application_name = a, b;
+set work_mem = '1MB', '2MB';
+set app.custom = a, b;
+create function with_list() returns int set application_name = a, b return 1;
