@@ -20,6 +20,7 @@ type filterOp struct {
 	rescans scan.Rescans
 	// prefetchers is nil, or has an element for each condition.
 	prefetchers []run.Prefetcher
+	wanted      run.Demand
 	// failure is the error of a row after those that have been returned.
 	failure error
 }
@@ -34,11 +35,14 @@ func (f *filterOp) Open() error {
 
 func (f *filterOp) Close() {
 	f.rescans.Close()
-	f.rescans.MayFail = true
+	f.rescans.MayFail, f.wanted = true, run.Demand{}
 	f.in.Close()
 }
 
-func (f *filterOp) Want(d run.Demand) { f.in.Want(d.Uncounted()) }
+func (f *filterOp) Want(d run.Demand) {
+	f.wanted.Update(d)
+	f.in.Want(d.Uncounted())
+}
 
 // batch returns the next rows that satisfy the conditions, or nil at the end. The batch may be empty.
 func (f *filterOp) batch() (*types.Batch, error) {
@@ -59,7 +63,7 @@ func (f *filterOp) batch() (*types.Batch, error) {
 	before := b.Len()
 	f.rescans.Examined += int64(before)
 	for i := 0; i < len(f.n.Conds) && b.Len() > 0; i++ {
-		if err := run.ApplyCondition(f.r.Eval, f.n.Conds, f.prefetchers, i, b); err != nil {
+		if err := run.ApplyCondition(f.r.Eval, f.n.Conds, f.prefetchers, i, b, f.wanted); err != nil {
 			f.failure = err
 		}
 	}

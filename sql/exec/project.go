@@ -26,9 +26,10 @@ type projectOp struct {
 	effects, rowByRow bool
 	// alternates says that the input has effects too, so the operator asks it for one row at a time.
 	alternates bool
-	// wanted limits the rows for which expressions with effects are evaluated.
-	wanted run.Demand
-	row    types.Row
+	// onDemand says that the expressions run only for the rows that the reader wants. They have effects, or call functions that may fail.
+	onDemand bool
+	wanted   run.Demand
+	row      types.Row
 	// grows is set if the expressions may produce long values. The input batch is then evaluated in pieces of at most pieceRows
 	// rows.
 	grows     bool
@@ -65,6 +66,7 @@ func newProject(r *execution, in run.Operator, n *plan.PProject) *projectOp {
 		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
 		p.alternates = plan.PhysTraits(n.Input).Any(r.Plan.Effects())
 	}
+	p.onDemand = p.effects || slices.ContainsFunc(exprs, run.UserCode.In)
 	p.order = make([]int, 0, len(exprs))
 	var last []int
 	for i, e := range exprs {
@@ -156,7 +158,7 @@ func (p *projectOp) rowsMax() int {
 	if p.grows {
 		n = p.pieceRows
 	}
-	if p.effects && p.wanted.Rows > 0 {
+	if p.onDemand && p.wanted.Rows > 0 {
 		n = int(min(int64(n), p.wanted.Certain()))
 	}
 	return n

@@ -40,6 +40,8 @@ type Decoder struct {
 	filter []expr.Expr
 	// Prefetchers is nil, or has an element for each condition.
 	Prefetchers []Prefetcher
+	// Wanted is the demand of the scan's reader.
+	Wanted Demand
 	// stages[i] lists the columns that condition i is the first to use. The last element lists the remaining columns.
 	stages [][]int
 	// InPlace is set if rows must keep their positions when other rows are filtered out.
@@ -152,7 +154,7 @@ func (d *Decoder) Decode(r *State) (_ *types.Batch, failure error) {
 		if k == len(d.filter) {
 			break
 		}
-		if err := ApplyCondition(r.Eval, d.filter, d.Prefetchers, k, b); err != nil {
+		if err := ApplyCondition(r.Eval, d.filter, d.Prefetchers, k, b, d.Wanted); err != nil {
 			failure = err
 		}
 		if b.Len() == 0 {

@@ -16,6 +16,15 @@ import (
 // Only a data error in expressions without side effects may wait. A reader may stop early, and then nothing would undo the writes
 // of the failing row. Any other error drops the whole batch. A second evaluation, row by row, finds the failing row. So a statement
 // without errors pays nothing. An INSERT reads all rows of its projections, so their other errors may wait too.
+//
+// A user's function must not run twice. So if the reader may stop early, a projection calls the function only for the wanted rows. A
+// condition calls it for one row at a time, and undoes the call that fails.
+
+// UserCode marks the expressions that may call a user's function.
+const UserCode = expr.CallsUserCode | expr.ChecksDomain
+
+// ordered marks the expressions that must not run again, and whose errors must not wait.
+const ordered = expr.RunsSubquery | expr.HasEffects | expr.ReadsSequence
 
 // IsDataError reports whether err has an SQLSTATE of class 22, and does not come from user code.
 func IsDataError(err error) bool {
@@ -24,46 +33,52 @@ func IsDataError(err error) bool {
 
 // MayEvaluateAgain reports whether a second evaluation of expressions would repeat their error, and have no other effect.
 func MayEvaluateAgain(cause error, exprs ...expr.Expr) bool {
-	const unrepeatable = expr.RunsSubquery | expr.CallsUserCode | expr.ChecksDomain | expr.HasEffects | expr.ReadsSequence
-	return IsDataError(cause) && !slices.ContainsFunc(exprs, unrepeatable.In)
+	return IsDataError(cause) && !slices.ContainsFunc(exprs, (ordered|UserCode).In)
 }
 
-// filterBeforeError is called after a condition has failed for b. It selects the rows before the first failing one that satisfy the
-// condition, and returns the error of that row. If the row cannot be found, it selects no rows.
-func filterBeforeError(ec *expr.EvalContext, cond expr.Expr, b *types.Batch, cause error) error {
-	kept := []uint16{}
-	if MayEvaluateAgain(cause, cond) {
-		one := &types.Batch{Cols: b.Cols, N: b.N}
-		for k := range b.Len() {
-			one.Sel = append(one.SelBuffer(), uint16(b.RowAt(k)))
-			if err := expr.Filter(ec, cond, one); err != nil {
-				if !IsDataError(err) {
-					kept = kept[:0]
-				}
-				b.Sel = kept
-				return err
-			}
-			kept = append(kept, one.Sel...)
+// filterEachRow selects the rows of b that satisfy a condition, one at a time. After an error that may wait, b has those before the failing
+// row. After any other error, it has none.
+func filterEachRow(ec *expr.EvalContext, cond expr.Expr, b *types.Batch) (err error) {
+	defer ec.Tentatively()()
+	kept, one := []uint16{}, &types.Batch{Cols: b.Cols, N: b.N}
+	for k := range b.Len() {
+		one.Sel = append(one.SelBuffer(), uint16(b.RowAt(k)))
+		if err = expr.Filter(ec, cond, one); err != nil {
+			break
 		}
+		kept = append(kept, one.Sel...)
 	}
-	b.Sel = kept[:0]
-	return cause
+	if b.Sel = kept; err != nil && !sqlstate.CodeOf(err).DependsOnRows() {
+		b.Sel = kept[:0]
+	}
+	return err
 }
 
 // Prefetcher reads in advance what a condition will need for the rows of a batch.
 type Prefetcher func(*types.Batch) error
 
-// ApplyCondition narrows b by condition i. prefetchers is nil, or has an element for each condition, which may be nil. After an error,
-// b has the rows before the failing one.
-func ApplyCondition(ec *expr.EvalContext, conds []expr.Expr, prefetchers []Prefetcher, i int, b *types.Batch) error {
+// ApplyCondition narrows b by condition i. prefetchers is nil, or has an element for each condition, which may be nil. wanted is the demand
+// of the reader. After an error, b has the rows before the failing one, or none.
+func ApplyCondition(ec *expr.EvalContext, conds []expr.Expr, prefetchers []Prefetcher, i int, b *types.Batch, wanted Demand) error {
 	if prefetchers != nil && prefetchers[i] != nil {
 		if err := prefetchers[i](b); err != nil {
 			b.Sel = b.SelBuffer()
 			return err
 		}
 	}
-	if err := expr.Filter(ec, conds[i], b); err != nil {
-		return filterBeforeError(ec, conds[i], b, err)
+	cond := conds[i]
+	if wanted.Rows > 0 && !wanted.All && b.Len() > 1 && UserCode.In(cond) && !ordered.In(cond) {
+		return filterEachRow(ec, cond, b)
 	}
-	return nil
+	err := expr.Filter(ec, cond, b)
+	if err == nil {
+		return nil
+	}
+	if MayEvaluateAgain(err, cond) {
+		if again := filterEachRow(ec, cond, b); again != nil {
+			return again
+		}
+	}
+	b.Sel = b.SelBuffer()
+	return err
 }

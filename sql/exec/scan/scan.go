@@ -47,8 +47,6 @@ type scanOp struct {
 	actual *plan.PTableScan
 	dec    *run.Decoder
 	lock   txn.Locking
-	// onlyFirst is run.Demand.OnlyFirst.
-	onlyFirst bool
 	// results is the batch that readResult reuses.
 	results *types.Batch
 	// push is also set by the aggregation, hash join or sort above the scan.
@@ -253,7 +251,7 @@ func (s *scanOp) entryLock() txn.Locking {
 // planner's estimate. The first match often comes earlier, and each surplus row would cost a look-up.
 func (s *scanOp) expectedRows() int64 {
 	n := s.planned
-	if s.onlyFirst && !n.Covering && n.Lock == nil && n.Limit >= 16 {
+	if s.dec.Wanted.OnlyFirst && !n.Covering && n.Lock == nil && n.Limit >= 16 {
 		return n.Limit / 4
 	}
 	return n.Limit
@@ -286,11 +284,11 @@ func (s *scanOp) Close() {
 	s.bounds.close()
 	s.points.page.Release()
 	s.join.page.Release()
-	s.onlyFirst, s.points.pager, s.join.pager = false, run.KeyPager{}, run.KeyPager{}
+	s.dec.Wanted, s.points.pager, s.join.pager = run.Demand{}, run.KeyPager{}, run.KeyPager{}
 	s.found, s.fetcher = search.FoundKeys{}, rowFetcher{}
 }
 
-func (s *scanOp) Want(d run.Demand) { s.onlyFirst = s.onlyFirst || d.OnlyFirst }
+func (s *scanOp) Want(d run.Demand) { s.dec.Wanted.Update(d) }
 
 func (s *scanOp) Accept(h run.Hint) bool {
 	pushes := s.r.PushDown && !s.rescans.Active && !s.planned.FindsNearest() && pushable(s.actual, true)
