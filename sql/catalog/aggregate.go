@@ -43,7 +43,7 @@ type AggregateState struct {
 
 // SetAggregate makes f an aggregate and sets its dependencies.
 func (f *Function) SetAggregate(a *Aggregate) {
-	ids := []ID{a.Step, a.Final, a.Combine, a.Inverse, a.Serial, a.Deserial}
+	ids := []ID{a.Step, a.Final, a.Combine, a.Inverse, a.Serial, a.Deserial, a.SortOperator}
 	if a.Moving != nil {
 		ids = append(ids, a.Moving.Step, a.Moving.Final)
 	}

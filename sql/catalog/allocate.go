@@ -43,11 +43,24 @@ type idBlock struct {
 	used, expected int
 	// temporary is set by UseTempIDs.
 	temporary bool
+	// issued has the results of NewID.
+	issued map[ID]bool
 }
 
 // NewID returns an unused ID. A transaction that creates many objects allocates them in blocks, and wastes at most a ninth.
 func (c *Collection) NewID(ctx context.Context) (ID, error) {
-	b := &c.ids
+	id, err := c.ids.take(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	if c.ids.issued == nil {
+		c.ids.issued = map[ID]bool{}
+	}
+	c.ids.issued[id] = true
+	return id, nil
+}
+
+func (b *idBlock) take(ctx context.Context, c *Collection) (ID, error) {
 	if b.temporary {
 		b.next = b.end // later objects get higher IDs
 		return c.Path.Session.IDs.take(ctx, c)

@@ -68,12 +68,20 @@ func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 	return nil, false
 }
 
+// HasCreated reports whether an ID is that of an object or a part in the transaction's changes, in the set or before.
+func (s *ChangeSet) HasCreated(id ID) bool {
+	return s.c.ids.issued[id] || s.c.changed[id] != nil || s.c.parts[id] != 0
+}
+
 // LockReferencedRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses.
 func (s *ChangeSet) LockReferencedRoles(ctx context.Context) error {
 	var added []ID
 	for was, is := range s.All {
-		if is != nil && !s.c.Temps().IsPrivate(is.Head().ID) {
+		if is != nil {
 			had := rolesOf(was)
+			if s.c.Temps().IsPrivate(is.Head().ID) { // the cluster learns of a temporary object only if it needs another role
+				had = append(had, s.c.Path.Session.Login)
+			}
 			added = append(added, slices.DeleteFunc(rolesOf(is), func(id ID) bool { return slices.Contains(had, id) })...)
 		}
 	}

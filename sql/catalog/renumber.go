@@ -59,12 +59,24 @@ func References(part any) (ids []ID) {
 	return ids
 }
 
+// Attributes returns the attributes of composite types and row types that the stored trees of a descriptor use.
+func Attributes(d Descriptor) (used []ast.Attribute) {
+	r := renumbering{
+		replace: func(ID) (ID, bool) { return 0, false },
+		onTree:  func(stored string) { used = append(used, ast.Attributes(stored)...) },
+	}
+	r.walk(reflect.ValueOf(d))
+	return used
+}
+
 // renumbering visits the IDs in a descriptor. It writes only to the fields in which it replaces an ID.
 type renumbering struct {
 	replace func(ID) (to ID, ok bool)
 	// values is nil if the walk changes nothing.
 	values ValueMapper
 	uses   []ID
+	// onTree receives each stored syntax tree, unless it is nil.
+	onTree func(stored string)
 }
 
 // ownValues maps the values in the fields of a struct, while their types still have the old OIDs.
@@ -107,6 +119,9 @@ func (r *renumbering) trees(p any) {
 }
 
 func (r *renumbering) tree(stored *string) {
+	if r.onTree != nil && *stored != "" {
+		r.onTree(*stored)
+	}
 	if r.values != nil {
 		*stored = ast.EditConstants(*stored, func(k *ast.Const) { k.Value = r.values(types.OID(k.Type), k.Value) })
 	}

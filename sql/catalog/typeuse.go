@@ -79,7 +79,7 @@ func resolveType(tp **types.T, lookup func(types.OID) *types.T) error {
 	}
 	r := lookup(t.OID)
 	if r == nil {
-		return fmt.Errorf("type %d does not exist or cannot be read", t.OID)
+		return sqlstate.New(sqlstate.UndefinedObject, "type %d does not exist or cannot be read", t.OID)
 	}
 	*tp = r.WithTypmod(t.Typmod)
 	return nil
@@ -258,7 +258,7 @@ func checkNestedFields(d Descriptor) error {
 func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 	var owners []Descriptor
 	holds(d, func(oid types.OID) bool {
-		if o := c.typeOwner(oid); o != nil && !c.keeps(o) && !slices.Contains(owners, o) {
+		if o := c.typeOwner(oid); o != nil && !c.Keeps(o) && !slices.Contains(owners, o) {
 			owners = append(owners, o)
 		}
 		return false
@@ -286,46 +286,9 @@ func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 	return c.resolveTypes(d)
 }
 
-// keeps reports whether the transaction has locked a descriptor, so that others cannot change or drop it.
-func (c *Collection) keeps(d Descriptor) bool {
+// Keeps reports whether the transaction has locked a descriptor, so that others cannot change or drop it.
+func (c *Collection) Keeps(d Descriptor) bool {
 	return c.changed[d.Head().ID] != nil || slices.Contains(c.shared, d.Head().ID)
-}
-
-// namedTypes returns the types of a function, cast, operator or operator class. These store only the OID of a type, and not its
-// definition.
-func namedTypes(d Descriptor) (ids []ID) {
-	switch d := d.(type) {
-	case *Function:
-		for _, t := range d.Types() {
-			if t != nil {
-				ids = append(ids, ID(t.OID))
-			}
-		}
-	case interface{ Types() []ID }:
-		ids = d.Types()
-	}
-	return ids
-}
-
-// keepNamedTypes prevents others from dropping the named types of a descriptor. It fails if a type was dropped after the statement had
-// looked it up. The types of the previous version need no lock, because DROP finds that version as a dependent object.
-func (c *Collection) keepNamedTypes(ctx context.Context, d Descriptor) (err error) {
-	previous := namedTypes(c.anywhere(d.Head().ID))
-	for _, id := range namedTypes(d) {
-		if id < FirstUserID || types.ByOID(types.OID(id)) != nil || slices.Contains(previous, id) {
-			continue
-		}
-		owner := c.typeOwner(types.OID(id))
-		if owner != nil && !c.keeps(owner) {
-			if owner, err = c.Shared(ctx, owner.Head().ID); err != nil {
-				return err
-			}
-		}
-		if owner == nil {
-			return sqlstate.New(sqlstate.UndefinedObject, "type with OID %d does not exist", id)
-		}
-	}
-	return nil
 }
 
 // resolveChanged calls resolveTypes for all descriptors that the transaction has changed.

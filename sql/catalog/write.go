@@ -184,9 +184,6 @@ func (c *Collection) Put(ctx context.Context, d Descriptor) error {
 	if err := c.checkExtensionTypes(ctx, d); err != nil {
 		return err
 	}
-	if err := c.keepNamedTypes(ctx, d); err != nil {
-		return err
-	}
 	if h := d.Head(); h.Grants == nil && c.changed[h.ID] == nil && c.src.Snapshot().ByID(h.ID) == nil {
 		h.Grants = c.initialGrants(d)
 	}

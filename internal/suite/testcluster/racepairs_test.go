@@ -67,6 +67,20 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"CREATE FUNCTION fn2(mood) RETURNS int RETURN 1; DROP TYPE mood CASCADE", "CREATE FUNCTION fn2(mood) RETURNS int RETURN 2"},
 			{"CREATE AGGREGATE fn2(mood) (sfunc = enum_larger, stype = mood); DROP TYPE mood CASCADE",
 				"CREATE AGGREGATE fn2(mood) (sfunc = enum_smaller, stype = mood)"},
+			{"DROP COLLATION coll", "CREATE TABLE fresh (a text COLLATE coll)"},
+			{"DROP COLLATION coll", "CREATE INDEX ON u ((v::text) COLLATE coll)"},
+			{"DROP EXTENSION citext", "CREATE TABLE fresh (a citext)"},
+			{"DROP EXTENSION citext", "CREATE FUNCTION fn2() RETURNS bool RETURN 'a'::citext IS NULL"},
+			{"DROP SCHEMA other", "CREATE EXTENSION hstore SCHEMA other"},
+			{"DROP TEXT SEARCH CONFIGURATION conf", "CREATE INDEX ON u USING gin (to_tsvector('conf', v::text))"},
+			{"DROP TEXT SEARCH DICTIONARY dict CASCADE", "CREATE TEXT SEARCH CONFIGURATION fresh4 (copy = conf)"},
+			{"DROP FUNCTION fn", "CREATE INDEX ON u (fn(v))"},
+			{"DROP FUNCTION fn", "ALTER TABLE u ADD CHECK (fn(v) > 0)"},
+			{"DROP FUNCTION fn", "CREATE STATISTICS st ON fn(v), id FROM u"},
+			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE VIEW fresh3 AS SELECT (c).y FROM typed"},
+			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE FUNCTION fn2(pair) RETURNS int RETURN $1.y"},
+			{"ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE", "CREATE VIEW fresh3 AS SELECT id, v FROM t GROUP BY id"},
+			{"CREATE TABLE fresh3 (); DROP TABLE fresh3; DROP TYPE mood CASCADE", "CREATE VIEW fresh3 AS SELECT NULL::mood AS m"},
 			{"DROP TABLE u; CREATE TABLE u ()", "GRANT SELECT ON u TO idle"},
 			{"CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p", "CREATE TABLE fresh (LIKE w)"},
 			{"DROP VIEW w CASCADE; CREATE VIEW w AS SELECT id, v FROM p", "CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p"},
@@ -123,7 +137,7 @@ type racePool struct {
 }
 
 var (
-	raceObject  = regexp.MustCompile(`\b(t|u|ref|p|p1|base|heir|typed|w|mv|sq|tx|ux|mood|dom|pair|fn|tf|other|bob|crew|idle|fresh\d?)\b`)
+	raceObject  = regexp.MustCompile(`\b(t|u|ref|p|p1|base|heir|typed|w|mv|sq|tx|ux|mood|dom|pair|fn|tf|coll|citext|dict|conf|other|bob|crew|idle|fresh\d?)\b`)
 	alternative = regexp.MustCompile(`\{([^=}][^}]*)\}`)
 )
 

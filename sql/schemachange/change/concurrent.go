@@ -16,6 +16,8 @@ import (
 //   - The other has waited for this lock when it changed the descriptor. It checks the dependencies that have appeared since.
 //
 // A statement that fails a check starts over, or fails with 40001 if its transaction cannot.
+//
+// Each ID in a descriptor counts as a dependency here, whichever field has it. So a new kind of reference needs no code in this file.
 
 // AllDependencies returns the dependencies of an object and of all its parts.
 func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
@@ -35,14 +37,67 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	return deps
 }
 
+// newDependencies returns what is uses and was does not. was is nil for a new object. The IDs may also be those of parts, such as an
+// index or a row type, or of the objects of an extension.
+func newDependencies(was, is catalog.Descriptor) (deps []catalog.Dependency) {
+	type use struct {
+		id     catalog.ID
+		column catalog.AttNum // 0 for the whole object
+	}
+	usesOf := func(d catalog.Descriptor) (uses []use) {
+		for _, id := range catalog.References(d) {
+			uses = append(uses, use{id, 0})
+		}
+		for _, dep := range AllDependencies(d) {
+			for _, num := range dep.Columns {
+				uses = append(uses, use{dep.ID, num})
+			}
+		}
+		for _, a := range catalog.Attributes(d) {
+			uses = append(uses, use{catalog.ID(a.Type), catalog.AttNum(a.Num)})
+		}
+		return uses
+	}
+	known := map[use]bool{}
+	for id := range catalog.IDs(is) {
+		known[use{id, 0}] = true
+	}
+	if was != nil {
+		for _, u := range usesOf(was) {
+			known[u] = true
+		}
+	}
+	for _, u := range usesOf(is) {
+		if !known[u] {
+			known[u], deps = true, dependOn(deps, u.id, u.column)
+		}
+	}
+	return deps
+}
+
+// ownerIn returns the object of a snapshot that has an ID, or a part with this ID. For the objects and types of an extension, it returns the
+// extension in the given database. It returns nil if there is none.
+func ownerIn(s *catalog.Snapshot, id, database catalog.ID) catalog.Descriptor {
+	name := catalog.ExtensionWith(id)
+	if name == "" {
+		return cmp.Or(s.ByID(id), s.Owner(id))
+	}
+	for e := range catalog.Named[*catalog.Extension](s, database, name) {
+		if e.Database == database && e.Name == name {
+			return e
+		}
+	}
+	return nil
+}
+
 // VerifyDependencies makes the checks above for the changes of a statement, and refuses cycles. start is the catalog snapshot at
 // the start of the statement.
 func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.ChangeSet) error {
 	var needed []catalog.Dependency
-	var reduced []catalog.ID
+	var reduced []catalog.Descriptor
 	for was, is := range changes.All {
 		if was != nil && removesParts(was, is) && !x.Catalog.Temps().IsPrivate(was.Head().ID) {
-			reduced = append(reduced, was.Head().ID)
+			reduced = append(reduced, was)
 		}
 		if is == nil {
 			continue
@@ -53,11 +108,12 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 				return err
 			}
 		}
-		had := AllDependencies(was)
-		for _, dep := range AllDependencies(is) {
-			if !slices.ContainsFunc(had, func(h catalog.Dependency) bool { return h.ID == dep.ID && slices.Equal(h.Columns, dep.Columns) }) {
-				needed = dependOn(needed, dep.ID, dep.Columns...)
+		for _, dep := range newDependencies(was, is) {
+			object, exists := x.usedObject(start, changes, dep.ID, is.Head().Database)
+			if !exists {
+				return errConflict(x.Catalog.Txn())
 			}
+			needed = dependOn(needed, object, dep.Columns...)
 		}
 	}
 	ok, err := x.lockNeeded(needed, start, changes)
@@ -73,29 +129,56 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 	return err
 }
 
-// removesParts reports whether a change drops an object or a column, or changes the type of a column.
-func removesParts(was, is catalog.Descriptor) bool {
-	var all catalog.Dependency
-	if t, ok := was.(*catalog.Table); ok {
-		for _, c := range t.Columns {
-			if !c.Dropped {
-				all.Columns = append(all.Columns, c.Num)
-			}
+// usedObject returns the object that a statement must lock because it has stored an ID, or 0 if it needs no lock. exists is false if
+// another transaction may have dropped the object during the statement.
+func (x *Txn) usedObject(start *catalog.Snapshot, changes *catalog.ChangeSet, id, database catalog.ID) (object catalog.ID, exists bool) {
+	present := x.Node.Config.Source.Snapshot()
+	switch d := cmp.Or(ownerIn(start, id, database), ownerIn(present, id, database)).(type) { // start may lack a new object of another node
+	case nil:
+		// The transaction may have created the object. Otherwise the ID is an arbitrary constant, as in '1234567'::regclass, or its object has
+		// come and gone since start. The latter is impossible if the catalog has not changed.
+		return 0, changes.HasCreated(id) || x.Catalog.ExtensionOf(x.Ctx, id) != nil || !present.Changed(start)
+	case *catalog.Role, *catalog.Database: // LockReferencedRoles protects roles, and the session protects its database
+		return 0, true
+	case *catalog.Schema:
+		if x.Catalog.Keeps(d) { // usually so, which saves a round trip
+			return 0, true
+		}
+		return d.ID, true
+	default:
+		return d.Head().ID, true
+	}
+}
+
+// columnsOf returns the columns of a table or the attributes of a composite type. It returns nil for other objects.
+func columnsOf(d catalog.Descriptor) []catalog.Column {
+	switch d := d.(type) {
+	case *catalog.Table:
+		return d.Columns
+	case *catalog.Type:
+		if d.Composite != nil {
+			return d.Composite.Columns
 		}
 	}
-	return !satisfies(is, was, all)
+	return nil
+}
+
+// removesParts reports whether a change drops an object, an index or a column, or changes the type of a column.
+func removesParts(was, is catalog.Descriptor) bool {
+	return !satisfies(is, was, lists.Map(columnsOf(was), func(c catalog.Column) catalog.AttNum { return c.Num }))
 }
 
 // lockNeeded locks the objects that the transaction has not changed itself. It reports whether they are still as in start.
 func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, changes *catalog.ChangeSet) (bool, error) {
-	slices.SortFunc(needed, func(a, b catalog.Dependency) int { return int(a.ID) - int(b.ID) })
+	slices.SortFunc(needed, func(a, b catalog.Dependency) int { return cmp.Compare(a.ID, b.ID) })
+	before := x.Node.Config.Source.Snapshot()
 	for _, dep := range needed {
-		was := cmp.Or(start.ByID(dep.ID), x.Node.Config.Source.Snapshot().ByID(dep.ID)) // start may lack a new object of another node
-		if _, own := changes.Own(dep.ID); own || was == nil {
+		if _, own := changes.Own(dep.ID); own {
 			continue
 		}
+		was := cmp.Or(start.ByID(dep.ID), before.ByID(dep.ID))
 		is, err := x.Catalog.Shared(x.Ctx, dep.ID)
-		if err != nil || !satisfies(is, was, dep) {
+		if err != nil || !satisfies(is, was, dep.Columns) {
 			return false, err
 		}
 		if err := x.Attempt.Recheck(x, dep.ID); err != nil {
@@ -106,21 +189,31 @@ func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, c
 }
 
 // noNewDependents reports whether the transaction's changes leave intact what others have come to depend on since start. reduced
-// are the objects that have lost parts.
-func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.ID, changes *catalog.ChangeSet) (bool, error) {
+// are the earlier versions of the objects that have lost parts.
+func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.Descriptor, changes *catalog.ChangeSet) (bool, error) {
 	if err := x.Node.Config.Source.RefreshIfBehind(x.Ctx); err != nil {
 		return false, err
 	}
-	for d := range catalog.Referring[catalog.Descriptor](x.Node.Config.Source.Snapshot(), reduced...) {
+	var ids []catalog.ID
+	for _, d := range reduced {
+		ids = slices.AppendSeq(ids, catalog.IDs(d))
+		if e, ok := d.(*catalog.Extension); ok { // the IDs of its objects are the same in all databases, and are not its parts
+			ids = append(ids, e.Database)
+		}
+	}
+	present := x.Node.Config.Source.Snapshot()
+	for d := range catalog.Referring[catalog.Descriptor](present, ids...) {
 		h := d.Head()
-		if _, own := changes.Own(h.ID); own {
+		old := start.ByID(h.ID)
+		if _, own := changes.Own(h.ID); own || old != nil && old.Head().Version == h.Version {
 			continue
 		}
-		if old := start.ByID(h.ID); old != nil && old.Head().Version == h.Version {
-			continue
-		}
-		for _, dep := range AllDependencies(d) {
-			if is, own := changes.Own(dep.ID); own && !satisfies(is, x.Node.Config.Source.Snapshot().ByID(dep.ID), dep) {
+		for _, dep := range newDependencies(old, d) {
+			was := ownerIn(present, dep.ID, h.Database)
+			if was == nil {
+				continue
+			}
+			if is, own := changes.Own(was.Head().ID); own && !satisfies(is, was, dep.Columns) {
 				return false, nil
 			}
 		}
@@ -128,21 +221,32 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.ID, cha
 	return true, nil
 }
 
-// satisfies reports whether a version of an object has all that a dependency needs of the earlier version was. is is nil if the
-// object has been dropped.
-func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
-	now, isTable := is.(*catalog.Table)
-	old, wasTable := was.(*catalog.Table)
-	if !isTable || !wasTable {
-		return is != nil
+// satisfies reports whether a version of an object still has what another object may need of the earlier version was: the given columns with
+// their types, and all indexes. A query can rely on an index without naming it, as GROUP BY does on a primary key. is is nil if the object has
+// been dropped.
+func satisfies(is, was catalog.Descriptor, columns []catalog.AttNum) bool {
+	if is == nil {
+		return false
 	}
-	return !slices.ContainsFunc(dep.Columns, func(num catalog.AttNum) bool {
-		if num <= 0 || old.Column(num) == nil {
+	if old, ok := was.(*catalog.Table); ok {
+		for ix := range old.AllIndexes {
+			if now, ok := is.(*catalog.Table); ok && now.IndexByOID(ix.OID) == nil {
+				return false
+			}
+		}
+	}
+	now := map[catalog.AttNum]*types.T{}
+	for _, c := range columnsOf(is) {
+		if !c.Dropped {
+			now[c.Num] = c.Type
+		}
+	}
+	for _, old := range columnsOf(was) {
+		if t := now[old.Num]; !old.Dropped && (t == nil || t.OID != old.Type.OID || t.Typmod != old.Type.Typmod) && slices.Contains(columns, old.Num) {
 			return false
 		}
-		c, typ := now.Column(num), old.Column(num).Type
-		return c == nil || c.Dropped || c.Type.OID != typ.OID || c.Type.Typmod != typ.Typmod
-	})
+	}
+	return true
 }
 
 // LockFound locks the descriptors of the relations that find returns. While it waits for a lock, another transaction may give a
@@ -174,7 +278,7 @@ func (x *Txn) LockFound[R catalog.Relation](find func() ([]R, error)) ([]R, erro
 		if err := source.RefreshIfBehind(x.Ctx); err != nil {
 			return nil, err
 		}
-		if source.Snapshot() == searched {
+		if !source.Snapshot().Changed(searched) {
 			return found, nil
 		}
 	}

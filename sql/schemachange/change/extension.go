@@ -23,27 +23,6 @@ func errNoObject(id catalog.ID) error {
 	return sqlstate.New(sqlstate.UndefinedObject, "object with OID %d does not exist", id)
 }
 
-// LockDependencies keeps others from dropping the objects that a new one needs.
-func (x *Txn) LockDependencies(d catalog.Dependent) error {
-	for _, dep := range d.Dependencies() {
-		id := dep.ID
-		if catalog.IsExtensionObject(id) {
-			e, err := x.ExtensionOf(id)
-			if err != nil {
-				return err
-			}
-			id = e.ID
-		}
-		stored := id >= catalog.FirstUserID && x.Catalog.ByID(id) != nil // an array type, for example, has no descriptor
-		if exists, err := x.Catalog.LockShared(x.Ctx, id); err != nil {
-			return err
-		} else if stored && !exists {
-			return errNoObject(dep.ID)
-		}
-	}
-	return nil
-}
-
 // ToleratesAnyVolatility reports whether the planner may call a function, and share the result with all sessions in a cached plan.
 // This is wrong for functions that have side effects or read settings. A stable function qualifies only if LANGUAGE c can declare it
 // immutable too.

@@ -301,6 +301,7 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 		changes := catalog.WatchChanges(coll)
 		defer changes.Close()
 		changes.Resolved = x.Attempt.named
+		start := e.Config.Source.Snapshot()
 		if err := fn(x); err != nil {
 			return 0, err
 		}
@@ -308,6 +309,9 @@ func (e *Node) Transact(ctx context.Context, s *Session, fn func(x *Txn) error) 
 			return 0, e.BeforeCommit(ctx, coll)
 		}
 		if err := x.CheckChanges(changes); err != nil {
+			return 0, err
+		}
+		if err := x.VerifyDependencies(start, changes); err != nil {
 			return 0, err
 		}
 		if err := e.BeforeCommit(ctx, coll); err != nil || !coll.HasChanges() {

@@ -72,17 +72,24 @@ func CreateAggregate(x *change.Txn, stmt *ast.CreateAggregate) error {
 		if len(in) != 1 {
 			return badFunction("sort operator can only be specified for single-argument aggregates")
 		}
-		op, err := x.Session.PlanContext().Registry.FindOperator(opts.text("sortop"), in[0], in[0])
-		if err != nil {
+		if a.SortOperator, err = sortOperator(x, relatedName(o), in[0]); err != nil {
 			return err
 		}
-		a.SortOperator = catalog.ID(op.OID)
 	}
 	f.SetAggregate(a)
-	if err := x.LockDependencies(f); err != nil {
-		return err
-	}
 	return putFunction(x, f, stmt.OrReplace)
+}
+
+// sortOperator returns the operator of the option SORTOP for an argument of type t.
+func sortOperator(x *change.Txn, name ast.ObjectName, t *types.T) (catalog.ID, error) {
+	if _, id, err := operatorWith(x, name, catalog.ID(t.OID), catalog.ID(t.OID)); id != 0 || err != nil {
+		return id, err
+	}
+	op, err := x.Session.PlanContext().Registry.FindOperator(name.Name, t, t) // such as that of anyenum
+	if err != nil {
+		return 0, err
+	}
+	return catalog.ID(op.OID), nil
 }
 
 func readAggregateOptions(x *change.Txn, items []ast.DefinitionItem) aggregateOptions {

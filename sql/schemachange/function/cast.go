@@ -71,9 +71,6 @@ func CreateCast(x *change.Txn, stmt *ast.CreateCast) error {
 	if taken != 0 || types.HasCast(from.OID, to.OID) {
 		return sqlstate.New(sqlstate.DuplicateObject, "cast from type %s to type %s already exists", from.Plain(), to.Plain())
 	}
-	if err := x.LockDependencies(k); err != nil {
-		return err
-	}
 	return x.PutNew(k)
 }
 

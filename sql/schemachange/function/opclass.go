@@ -86,9 +86,6 @@ func claimGroup(x *change.Txn, g *catalog.OperatorGroup) error {
 
 // putGroup writes a group. Others cannot drop the objects that it uses until the transaction ends.
 func putGroup(x *change.Txn, g *catalog.OperatorGroup) error {
-	if err := x.LockDependencies(g); err != nil {
-		return err
-	}
 	return x.Catalog.Put(x.Ctx, g)
 }
 
@@ -323,12 +320,7 @@ func ChangeOperatorGroup(x *change.Txn, kind ast.ObjectKind, n ast.ObjectName, m
 	if err != nil {
 		return err
 	}
-	return change.EditOwned(x, found, func(g *catalog.OperatorGroup) error {
-		if err := edit(g); err != nil {
-			return err
-		}
-		return x.LockDependencies(g)
-	})
+	return change.EditOwned(x, found, edit)
 }
 
 // AlterOperatorGroup executes ALTER OPERATOR CLASS and ALTER OPERATOR FAMILY.

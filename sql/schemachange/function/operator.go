@@ -72,9 +72,6 @@ func CreateOperator(x *change.Txn, stmt *ast.CreateOperator) error {
 	if err := setRelated(x, o, opts["commutator"], opts["negator"]); err != nil {
 		return err
 	}
-	if err := x.LockDependencies(o); err != nil {
-		return err
-	}
 	if err := x.Catalog.Put(x.Ctx, o); err != nil {
 		return err
 	}

@@ -137,3 +137,10 @@ select lent(x) from generate_series(1, 3) x;
 drop aggregate lent (int);
 drop function hidden (int, int), shown (int);
 drop role ua_owner;
+
+-- The sort operator can be that of a user, which the aggregate then needs.
+create operator <<< (leftarg = int, rightarg = int, function = int4lt);
+create aggregate smallest(int) (sfunc = int4smaller, stype = int, sortop = <<<);
+select aggsortop::regoperator::text from pg_aggregate where aggfnoid = 'smallest'::regproc;
+drop operator <<< (int, int);
+drop operator <<< (int, int) cascade;

@@ -24,3 +24,6 @@ CREATE TABLE heir () INHERITS (base); INSERT INTO heir VALUES (1, 1);
 CREATE TABLE typed (id int, m mood, d dom, c pair); INSERT INTO typed VALUES (1, 'sad', 1, (1, 1));
 CREATE VIEW w AS SELECT id, v FROM t;
 CREATE MATERIALIZED VIEW mv AS SELECT id, v FROM ref;
+CREATE COLLATION coll (provider = icu, locale = 'und');
+CREATE EXTENSION citext;
+CREATE TEXT SEARCH DICTIONARY dict (template = simple); CREATE TEXT SEARCH CONFIGURATION conf (copy = simple); ALTER TEXT SEARCH CONFIGURATION conf ALTER MAPPING FOR word WITH dict;

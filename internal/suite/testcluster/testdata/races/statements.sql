@@ -49,6 +49,12 @@ CREATE OR REPLACE FUNCTION fn(int) RETURNS int IMMUTABLE {RETURN $1 + 1|STRICT R
 CREATE FUNCTION fn2{() RETURNS int8 RETURN (SELECT sum(v) FROM u)|(mood) RETURNS int RETURN fn(1)}
 ALTER FUNCTION fn {STRICT|SECURITY DEFINER|COST 5}
 ALTER SCHEMA other {RENAME TO renamed|OWNER TO idle}
+-- Objects that a column, an index or an expression only names
+DROP {COLLATION coll|EXTENSION citext|TEXT SEARCH DICTIONARY dict|TEXT SEARCH CONFIGURATION conf}{| CASCADE}
+CREATE {TABLE fresh|TYPE fresh4 AS} (a {text COLLATE coll|citext})
+ALTER TABLE u ADD n {text COLLATE coll|citext}
+CREATE INDEX ON u (({v::text COLLATE coll|v::text::citext|to_tsvector('conf', v::text)|fn(v)}))
+CREATE TEXT SEARCH CONFIGURATION fresh4 (copy = conf)
 -- Roles and privileges
 GRANT {SELECT|UPDATE (v)} ON {t|u|p|w} TO {bob|idle}
 GRANT ALL ON {SEQUENCE sq|TYPE mood|FUNCTION fn|SCHEMA other} TO idle
