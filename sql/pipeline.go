@@ -77,6 +77,14 @@ func (l *pipeline) leave(s *session.State, st ast.Statement) {
 	}
 }
 
+// resetAfterCalls follows a message other than Execute. Such a message can call a user's function, for example to check a literal or a
+// parameter against its domain. A repetition would lose what the function has read and written. before is Txn.Calls before the message.
+func (l *pipeline) resetAfterCalls(s *session.State, before uint64) {
+	if s.Txn.Calls != before {
+		l.reset()
+	}
+}
+
 func (l *pipeline) reset() {
 	if !l.whole {
 		return

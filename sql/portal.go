@@ -98,6 +98,7 @@ func (s *Session) Bind(portalName, statement []byte, paramFormats []int16, param
 	defer s.recorder.EndMessage()
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
+	defer s.retrier.pipeline.resetAfterCalls(s.state, s.state.Txn.Calls)
 	ps, err := s.prepared.find(statement)
 	if err != nil {
 		return s.failed(err, "")
@@ -257,7 +258,13 @@ func (s *Session) bindParameters(p *portal, formats []int16, params [][]byte) er
 
 // checksDomains reports whether the conversion of the portal's parameters can evaluate constraints of domains.
 func (p *portal) checksDomains() bool {
-	return p.compiled != nil && slices.ContainsFunc(p.compiled.Params, func(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) })
+	var params []*types.T
+	if p.compiled != nil {
+		params = p.compiled.Params
+	} else if p.ps != nil {
+		params = p.ps.declared
+	}
+	return slices.ContainsFunc(params, func(t *types.T) bool { return t != nil && t.ContainsFunc((*types.T).HasConstraints) })
 }
 
 // beginForDomains opens the transaction, because the constraints of domains may call functions.

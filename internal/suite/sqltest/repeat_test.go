@@ -201,9 +201,9 @@ func TestPipelineIsRepeated(t *testing.T) {
 	require.Equal(t, []string{"[1]", "[23]", "[100]"}, rows)
 }
 
-// TestRepeatedPipelineChecksDomains has a parameter whose domain writes a row at Bind. The repetition must write this row again,
-// but the client must get the notice of the domain only once.
-func TestRepeatedPipelineChecksDomains(t *testing.T) {
+// TestDomainCallsBeforeConflict lets a domain write a row and send a notice at Parse or Bind, before the UPDATE meets a conflict. A
+// repetition must not lose the row or double the notice. So a pipeline fails as in PostgreSQL, and only a single statement is repeated.
+func TestDomainCallsBeforeConflict(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	n := startNode(t, inMemory())
@@ -219,16 +219,35 @@ func TestRepeatedPipelineChecksDomains(t *testing.T) {
 		CREATE FUNCTION logs(v int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN INSERT INTO log VALUES (v); RAISE NOTICE ''checked''; RETURN true; END';
 		CREATE DOMAIN logged AS int CHECK (logs(VALUE))`)
 	b.Must(ctx, "SET default_transaction_isolation = 'repeatable read'")
-	a.Must(ctx, "BEGIN; UPDATE t SET v = 1")
-	pipeline := b.Conn.StartPipeline(ctx)
-	pipeline.SendQueryParams("SELECT v FROM t", nil, nil, nil, nil)
-	pipeline.SendQueryParams("UPDATE t SET v = v + $1::logged", [][]byte{[]byte("10")}, nil, nil, nil)
-	require.NoError(t, pipeline.Sync())
-	sqlclient.AwaitBlocked(t, ctx, a, b)
-	a.Must(ctx, "COMMIT")
-	require.NoError(t, pipeline.Close())
-	sqlclient.RequireRows(t, ctx, a, "SELECT v, (SELECT count(*) FROM log) FROM t", "[11 1]")
-	require.Equal(t, 1, notices)
+	const withParameter, withLiteral = "UPDATE t SET v = v + $1::logged", "UPDATE t SET v = v + ('{10}'::logged[])[1]"
+	for _, tc := range []struct {
+		statements []string
+		code, rows string
+	}{
+		{[]string{withParameter}, "", "[11 1]"},
+		{[]string{"SELECT v FROM t", withParameter}, "40001", "[1 0]"},
+		{[]string{"SELECT v FROM t", withLiteral}, "40001", "[1 0]"},
+	} {
+		a.Must(ctx, "DELETE FROM log")
+		a.Must(ctx, "BEGIN; UPDATE t SET v = 1")
+		notices = 0
+		pipeline := b.Conn.StartPipeline(ctx)
+		for _, text := range tc.statements {
+			var params [][]byte
+			if text == withParameter {
+				params = [][]byte{[]byte("10")}
+			}
+			pipeline.SendQueryParams(text, params, nil, nil, nil)
+		}
+		require.NoError(t, pipeline.Sync())
+		sqlclient.AwaitBlocked(t, ctx, a, b)
+		a.Must(ctx, "COMMIT")
+		require.Equal(t, tc.code, sqlclient.Code(pipeline.Close()), tc.statements)
+		sqlclient.RequireRows(t, ctx, a, "SELECT v, (SELECT count(*) FROM log) FROM t", tc.rows)
+		if tc.code == "" {
+			require.Equal(t, 1, notices)
+		}
+	}
 }
 
 // TestPipelineWithCloseIsNotRepeated closes a statement that an earlier step has used. A second attempt would miss it, or run its successor.
