@@ -282,7 +282,7 @@ func (b *block) statementFailed() {
 			b.advisory.ReleaseTxn(0)
 		default:
 			sp := &b.state.Txn.Savepoints[n-1]
-			if b.state.Txn.KV.RollbackTo(context.WithoutCancel(b.state.Ctx), sp.KV) == nil {
+			if b.state.Txn.KV.RollbackTo(b.state.Ctx, sp.KV) == nil {
 				b.releaseTables(sp)
 			}
 			b.advisory.ReleaseTxn(sp.Advisory)
@@ -383,7 +383,7 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	if b.state.Txn.Catalog.HasChanges() {
 		b.routines.Forget()
 	}
-	if err := b.state.Txn.KV.RollbackTo(ctx, sp.KV); err != nil {
+	if err := b.state.Txn.KV.RollbackTo(b.state.Ctx, sp.KV); err != nil {
 		return err
 	}
 	b.state.Journal.RollbackTo(sp.Journal)

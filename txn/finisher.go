@@ -529,7 +529,9 @@ func (t *Txn) release(ctx context.Context) {
 			spans := t.locks.spans()
 			t.locks.forget()
 			undone := t.status == statusAborted
-			if t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, undone) != nil {
+			ctx, cancel := withGrace(ctx)
+			defer cancel()
+			if t.db.unlock(ctx, &t.meta, spans, undone) != nil {
 				t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans, undone: undone})
 			}
 		}

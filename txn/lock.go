@@ -165,7 +165,12 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 		b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: undone[i].Key, UnlockFrom: seq + 1}
 	}
 	t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return l[:n] })
-	return t.db.cfg.Sender.Send(ctx, b)
+	err := t.db.cfg.Sender.Send(ctx, b)
+	if err != nil && ctx.Err() != nil { // the locks may still exist, so the rollback that follows must release them
+		t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return append(l, undone...) })
+		nextSeq(&t.meta) // a late copy must not release what the next request locks
+	}
+	return err
 }
 
 // unlockKeysSince releases those locks on the keys ks that the transaction has taken after the sequence number seq. If a key had a weaker

@@ -24,8 +24,23 @@ const (
 // Config.OutcomeWait, or outcomeGrace after ctx has ended, whichever comes first.
 func (db *DB) outcomeContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), db.cfg.OutcomeWait)
+	return detached, cancelAfter(ctx, outcomeGrace, detached, cancel)
+}
+
+// withGrace returns a context for releasing locks, which a cancelled statement must do too. The new context ends concludeWait after ctx has
+// ended. So a range without a quorum cannot keep the client from getting its error.
+func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+	if ctx.Done() == nil {
+		return ctx, func() {}
+	}
+	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	return detached, cancelAfter(ctx, concludeWait, detached, cancel)
+}
+
+// cancelAfter cancels detached once ctx has ended and the grace period has passed. The returned function cancels it at once.
+func cancelAfter(ctx context.Context, grace time.Duration, detached context.Context, cancel context.CancelFunc) context.CancelFunc {
 	stop := context.AfterFunc(ctx, func() {
-		timer := time.NewTimer(outcomeGrace)
+		timer := time.NewTimer(grace)
 		defer timer.Stop()
 		select {
 		case <-timer.C:
@@ -33,7 +48,7 @@ func (db *DB) outcomeContext(ctx context.Context) (context.Context, context.Canc
 		case <-detached.Done():
 		}
 	})
-	return detached, func() {
+	return func() {
 		stop()
 		cancel()
 	}

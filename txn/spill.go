@@ -142,11 +142,6 @@ func (t *Txn) applySpillResults(ctx context.Context, ops []kv.Op, writeTS hlc.Ti
 // error, the keys may stay locked, but the writes never take effect.
 func (t *Txn) rollBackStored(ctx context.Context, seq uint32) error {
 	t.meta.Ignore(kv.SeqRange{From: seq + 1, To: t.meta.Seq})
-	if ctx.Err() != nil { // a cancelled statement must free its rows too
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), concludeWait)
-		defer cancel()
-	}
 	if err := t.keepReadsSince(ctx, seq); err != nil || !t.meta.Spilled {
 		return err
 	}
@@ -154,12 +149,15 @@ func (t *Txn) rollBackStored(ctx context.Context, seq uint32) error {
 	for _, s := range t.stored.spilledFrom(seq + 1) {
 		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpRollBack, Key: s.Start, EndKey: s.End, UnlockFrom: seq + 1})
 	}
-	t.stored.rollback(seq)
 	nextSeq(&t.meta) // the ranges then refuse late copies of the writes
-	if err := t.db.cfg.Sender.Send(ctx, b); ctx.Err() == nil && !kv.IsAmbiguous(err) {
-		return err
+	err := t.db.cfg.Sender.Send(ctx, b)
+	if err != nil && ctx.Err() != nil {
+		return context.Cause(ctx) // the next rollback to this savepoint sends the request again
 	}
-	return nil
+	if t.stored.rollback(seq); kv.IsAmbiguous(err) {
+		return nil
+	}
+	return err
 }
 
 // spillersMax is the number of batches of writes that a large transaction sends at the same time. A leaseholder can then evaluate the next

@@ -360,7 +360,8 @@ func (l savepointList) before(seq uint32) uint32 {
 	return l[:n].last()
 }
 
-// RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays.
+// RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays. RollbackTo continues for a second after ctx
+// has ended. If it then fails, the caller must call it again or end the transaction.
 func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished
@@ -381,6 +382,8 @@ func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.meta.Seq == s.seq {
 		return nil
 	}
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
 	if t.stored.lastSeq > s.seq {
 		// Wait for any writes that are being sent in the background. There can be such writes if a SQL function rolls back to its own
 		// savepoint in the middle of a large statement. If the rollback reached a range first, the range would refuse the statement's

@@ -27,7 +27,7 @@ func (e *evaluation) storeWrite(i int, o *kv.Op) (err error) {
 	if t.Anchor == nil {
 		return errNoAnchor
 	}
-	if o.Lock != kv.LockNone || t.Isolation == kv.RepeatableRead {
+	if o.Lock != kv.LockNone || t.Isolation == kv.RepeatableRead || t.Isolation == kv.Serializable && t.Spilled && o.IfAbsent {
 		if err := e.mayOverwrite(o, lock); err != nil {
 			return err
 		}
@@ -79,7 +79,8 @@ func (e *evaluation) inOrder(key keys.Key, ts hlc.Timestamp, id kv.TxnID) bool {
 //   - The transaction has locked the key (Op.Lock) when its newest version was at Op.TS. The lock may have been lost since, so the key may
 //     have changed (I13).
 //   - The transaction has no lock. At REPEATABLE READ, it must then not overwrite a version that is newer than its snapshot. An insert
-//     (Op.IfAbsent) never overwrites a value, so it passes this check and fails as a duplicate.
+//     (Op.IfAbsent) never overwrites a value, so it passes this check and fails as a duplicate. At SERIALIZABLE, the insert of a large
+//     statement must not overwrite a newer deletion either. Its snapshot would still have the index entries of the deleted row.
 //
 // The second parameter is the current status of the transaction's lock on the key.
 func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {

@@ -216,3 +216,42 @@ func TestErrorsOfSpilledInsert(t *testing.T) {
 		require.Equal(t, [][]string{{"19000"}}, exec(t, s, "TABLE t"))
 	})
 }
+
+// TestTimeoutWithoutQuorum lets a statement time out after a savepoint, while its node cannot reach a quorum. The rollback to the savepoint cannot
+// finish, and must not keep the client from getting its error. The client's own ROLLBACK TO frees the rows later.
+func TestTimeoutWithoutQuorum(t *testing.T) {
+	for _, rows := range []int{10, 20000} {
+		Simulate(t, func(t *testing.T) {
+			c, s := startAway(t, fmt.Sprintf("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, %d), 0", rows), nil)
+			exec(t, s, "SET spanlite.remote_execution = off")
+			exec(t, s, "BEGIN; UPDATE t SET v = 1 WHERE id > 5; SAVEPOINT s; UPDATE t SET v = 2; SET LOCAL statement_timeout = 700")
+			c.Partition(1)
+			began := time.Now()
+			_, err := s.Exec(t.Context(), "UPDATE t SET v = 3")
+			require.Equal(t, "57014", SQLState(err))
+			require.Less(t, time.Since(began), 3*time.Second)
+			c.Heal()
+			if _, err := s.Exec(t.Context(), "ROLLBACK TO s"); err != nil { // the outage may have ended the transaction
+				require.Equal(t, "40001", SQLState(err))
+			}
+			exec(t, connect(t, c, 3), "UPDATE t SET v = 4 WHERE id = 1")
+			exec(t, s, "ROLLBACK")
+		})
+	}
+}
+
+// TestSpilledInsertOverNewerDeletion inserts a key that was deleted after the snapshot. The old entries of the row's indexes must not
+// stay visible beside the new row.
+func TestSpilledInsertOverNewerDeletion(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY, u int UNIQUE); INSERT INTO t VALUES (25000, -1)", nil)
+		exec(t, s, "SET spanlite.remote_execution = off")
+		exec(t, s, "BEGIN ISOLATION LEVEL SERIALIZABLE; SELECT FROM t WHERE id = 0")
+		exec(t, connect(t, c, 3), "DELETE FROM t")
+		if _, err := s.Exec(t.Context(), "INSERT INTO t SELECT g, g FROM generate_series(1, 26000) g"); err != nil {
+			require.Equal(t, "40001", SQLState(err))
+			return
+		}
+		require.Equal(t, exec(t, s, "SELECT id FROM t WHERE u + 0 = -1"), exec(t, s, "SELECT id FROM t WHERE u = -1"))
+	})
+}
