@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spanlite/spanlite/kv"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/advisory"
 	"github.com/spanlite/spanlite/sql/catalog/largeobject"
 	"github.com/spanlite/spanlite/sql/exec/write"
@@ -207,7 +208,9 @@ func (r *retrier) rewind(b *beginning) bool {
 		s.Vars.RollbackTo(b.settings.Mark)
 		s.UseRole()
 	}
-	r.removeTraces(b.traces)
+	if !invariant.Mutated(invariant.KeepTraces) {
+		r.removeTraces(b.traces)
+	}
 	return true
 }
 

@@ -186,7 +186,7 @@ func (d *Delegation) Finish(t *Txn) {
 // is so at SERIALIZABLE if the transaction has a savepoint. The client can then roll back to it, and act on what the error has revealed. So
 // the commit must verify these reads.
 func (d *Delegation) ReadsOutliveError() bool {
-	return d.undoable && d.meta.Isolation == kv.Serializable
+	return d.undoable && d.meta.Isolation == kv.Serializable && !invariant.Mutated(invariant.ForgetFailedReads)
 }
 
 // Undo ends t, the copy of a transaction whose statement for another gateway has failed. It rolls back the statement's writes and locks,

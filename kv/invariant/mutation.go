@@ -135,6 +135,11 @@ const (
 	SkipPartitionIndexes Mutation = "skip-partition-indexes"
 	// SkipRecheck is a deliberate bug: a schema change continues after a wait, although the holder of the lock has changed its object.
 	SkipRecheck Mutation = "skip-recheck"
+	// ForgetFailedReads is a deliberate bug: a transaction commits without the reads of a statement that has failed on another node.
+	ForgetFailedReads Mutation = "forget-failed-reads"
+	// KeepTraces is a deliberate bug: a repeated statement finds the state of the session that its first attempt has left, such as the
+	// position in the random numbers.
+	KeepTraces Mutation = "keep-traces"
 	// IgnoreRangeDeletions is a deliberate bug: a restore keeps rows although a later incremental backup deletes their span.
 	IgnoreRangeDeletions Mutation = "ignore-range-deletions"
 	// SkipLastChanges is a deliberate bug: a standby cluster is promoted without copying the last changes that the old primary made before

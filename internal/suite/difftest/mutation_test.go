@@ -13,4 +13,5 @@ func TestMutations(t *testing.T) {
 	soak.RequireCaught(t, "TestPlans", invariant.DropUnmatchedRows)
 	soak.RequireCaught(t, "TestWrites", invariant.SkipMoveTriggers)
 	soak.RequireCaught(t, "TestSchemaChanges", invariant.SkipPartitionIndexes)
+	soak.RequireCaught(t, "TestFiles/session_state", invariant.KeepTraces)
 }

@@ -16,6 +16,7 @@ func TestMutations(t *testing.T) {
 	soak.RequireCaught(t, "TestCheckCluster", invariant.EarlyAck)
 	soak.RequireCaught(t, "TestSchemaRaces", invariant.SkipRecheck)
 	soak.RequireCaught(t, "TestLostLockStaysLost", invariant.ReviveLocks)
+	soak.RequireCaught(t, "TestFailedReads", invariant.ForgetFailedReads)
 	// TestHotRowLosesLeader depends on the check of commit dependencies.
 	t.Run(string(invariant.TrustPremises), func(t *testing.T) {
 		invariant.Mutate(invariant.TrustPremises)

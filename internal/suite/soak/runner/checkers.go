@@ -67,6 +67,7 @@ var checkers = []checker{
 
 	{"constraints", suite + "testcluster", "TestConstraints", 8},
 	{"schema-races", suite + "testcluster", "TestSchemaRaces", 6},
+	{"failed-reads", suite + "testcluster", "TestFailedReads", 2},
 	{"branches", suite + "testcluster", "TestBranches", 3},
 	{"decoding", suite + "testcluster", "TestDecodingUnderFaults", 2},
 	{"recovery", suite + "testcluster", "TestRecoverAtRandom", 2},
