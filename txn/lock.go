@@ -166,7 +166,7 @@ func (t *Txn) UnlockSince(ctx context.Context, seq uint32) error {
 	}
 	t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return l[:n] })
 	err := t.db.cfg.Sender.Send(ctx, b)
-	if err != nil && ctx.Err() != nil { // the locks may still exist, so the rollback that follows must release them
+	if err != nil { // the locks may still exist, so the rollback that follows must release them
 		t.locks.change(func(l []kv.LockedKey) []kv.LockedKey { return append(l, undone...) })
 		nextSeq(&t.meta) // a late copy must not release what the next request locks
 	}

@@ -247,5 +247,5 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 	return nil
 }
 
-// concludeWait limits how long a client waits for the release of its row locks after a commit or a rollback.
+// concludeWait limits how long a client waits for the release of its row locks after a commit, a rollback or a cancellation.
 const concludeWait = time.Second

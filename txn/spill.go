@@ -151,13 +151,15 @@ func (t *Txn) rollBackStored(ctx context.Context, seq uint32) error {
 	}
 	nextSeq(&t.meta) // the ranges then refuse late copies of the writes
 	err := t.db.cfg.Sender.Send(ctx, b)
-	if err != nil && ctx.Err() != nil {
-		return context.Cause(ctx) // the next rollback to this savepoint sends the request again
+	// After an error, the list of stored writes stays. So the next rollback to this savepoint sends the request again.
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return context.Cause(ctx)
+	case err != nil && !kv.IsAmbiguous(err):
+		return err
 	}
-	if t.stored.rollback(seq); kv.IsAmbiguous(err) {
-		return nil
-	}
-	return err
+	t.stored.rollback(seq)
+	return nil
 }
 
 // spillersMax is the number of batches of writes that a large transaction sends at the same time. A leaseholder can then evaluate the next

@@ -360,8 +360,10 @@ func (l savepointList) before(seq uint32) uint32 {
 	return l[:n].last()
 }
 
-// RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays. RollbackTo continues for a second after ctx
-// has ended. If it then fails, the caller must call it again or end the transaction.
+// RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays.
+//
+// After ctx has ended, RollbackTo continues for concludeWait. If that is too short, it returns an error. The writes are then already ignored,
+// but their locks stay until the next RollbackTo or the end of the transaction.
 func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished

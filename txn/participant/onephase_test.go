@@ -84,6 +84,28 @@ func TestCommitsInOrder(t *testing.T) {
 	require.Greater(t, early.WriteTS, spread.WriteTS)
 }
 
+// TestInsertOverCommittedIntent inserts a key whose newest write has committed after the snapshot, but is still an intent. The insert must
+// fail as it would over a version: with a conflict after a deletion, and as a duplicate otherwise.
+func TestInsertOverCommittedIntent(t *testing.T) {
+	for _, kind := range []kv.OpKind{kv.OpDelete, kv.OpPut} {
+		c := newCluster(t)
+		if kind == kv.OpDelete {
+			c.put("k", "old")
+		}
+		tx, other := c.begin(kv.RepeatableRead), c.begin(kv.ReadCommitted)
+		tx.Anchor, other.Anchor = key("k"), key("k")
+		require.NoError(t, c.Send(bg, &kv.Batch{Txn: other, Ops: []kv.Op{{Kind: kind, Key: key("k"), Seq: 1}}}))
+		require.NoError(t, c.Send(bg, &kv.Batch{Ops: []kv.Op{{Kind: kv.OpCommitted, Key: key("k"), PushTxn: other}}}))
+		b := kv.Batch{Txn: tx, Ops: []kv.Op{{Kind: kv.OpPut, Key: key("k"), Value: []byte("new"), Seq: 1, IfAbsent: true}}}
+		if err := c.Send(bg, &b); kind == kv.OpDelete {
+			require.ErrorAs(t, err, new(*kv.RetryError))
+		} else {
+			require.NoError(t, err)
+			require.NotZero(t, b.Ops[0].Result&kv.Exists)
+		}
+	}
+}
+
 // TestWriteSkew checks that the verification of reads detects write skew and phantoms (I12).
 func TestWriteSkew(t *testing.T) {
 	for _, iso := range []kv.Isolation{kv.ReadCommitted, kv.RepeatableRead, kv.Serializable} {
