@@ -68,10 +68,13 @@ func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 	return nil, false
 }
 
-// HasCreated reports whether an ID is that of an object or a part in the transaction's changes, in the set or before.
+// HasCreated reports whether the transaction has allocated an ID, or has changed the object that has it.
 func (s *ChangeSet) HasCreated(id ID) bool {
 	return s.c.ids.issued[id] || s.c.changed[id] != nil || s.c.parts[id] != 0
 }
+
+// HasShared reports whether the transaction holds a shared lock on a descriptor.
+func (s *ChangeSet) HasShared(id ID) bool { return s.c.shared[id] }
 
 // LockReferencedRoles locks the roles to which the changes give objects, privileges or policies. DROP ROLE then waits, and finds these uses.
 func (s *ChangeSet) LockReferencedRoles(ctx context.Context) error {
@@ -79,7 +82,8 @@ func (s *ChangeSet) LockReferencedRoles(ctx context.Context) error {
 	for was, is := range s.All {
 		if is != nil {
 			had := rolesOf(was)
-			if s.c.Temps().IsPrivate(is.Head().ID) { // the cluster learns of a temporary object only if it needs another role
+			// A temporary object needs no lock on the session's login role. It needs one on any other role, so that DROP ROLE waits.
+			if s.c.Temps().IsPrivate(is.Head().ID) {
 				had = append(had, s.c.Path.Session.Login)
 			}
 			added = append(added, slices.DeleteFunc(rolesOf(is), func(id ID) bool { return slices.Contains(had, id) })...)

@@ -45,7 +45,7 @@ type Collection struct {
 	reads *Reads
 	root  *Collection
 	// shared are descriptors that must not be dropped until the transaction ends.
-	shared []ID
+	shared sharedLocks
 	// reshaped are objects whose row types have changed since the last call of HoldersOfChanged.
 	reshaped []ID
 	// epoch is Source.Epoch at the start of the transaction.

@@ -327,7 +327,7 @@ func (c *Collection) UsesTemporary() bool {
 // LockedShared returns the keys that LockShared has locked. A prepared transaction can release them, because its row has the same
 // effect.
 func (c *Collection) LockedShared() (ks []keys.Key) {
-	for _, id := range c.shared {
+	for _, id := range slices.Sorted(maps.Keys(c.shared)) {
 		ks = append(ks, DescriptorKey(id))
 	}
 	return ks
@@ -362,7 +362,7 @@ func (c *Collection) PreparedTables() []PreparedTable {
 			hold(k.Table, HoldFrom(k.Lock.From))
 		}
 	}
-	for _, id := range c.shared {
+	for _, id := range slices.Sorted(maps.Keys(c.shared)) {
 		if _, ok := byID[id]; !ok {
 			byID[id] = PreparedTable{ID: id}
 		}

@@ -258,7 +258,7 @@ func checkNestedFields(d Descriptor) error {
 func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 	var owners []Descriptor
 	holds(d, func(oid types.OID) bool {
-		if o := c.typeOwner(oid); o != nil && !c.Keeps(o) && !slices.Contains(owners, o) {
+		if o := c.typeOwner(oid); o != nil && c.changed[o.Head().ID] == nil && !c.shared[o.Head().ID] && !slices.Contains(owners, o) {
 			owners = append(owners, o)
 		}
 		return false
@@ -273,7 +273,7 @@ func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 		if !ok {
 			return sqlstate.New(sqlstate.UndefinedObject, "type %q does not exist", h.Name)
 		}
-		c.shared = append(c.shared, h.ID)
+		c.shared.add(h.ID)
 		now, err := DecodeDescriptor(row)
 		stale = stale || err != nil || now.Head().Version != h.Version
 	}
@@ -284,11 +284,6 @@ func (c *Collection) KeepTypes(ctx context.Context, d Descriptor) error {
 		return err
 	}
 	return c.resolveTypes(d)
-}
-
-// Keeps reports whether the transaction has locked a descriptor, so that others cannot change or drop it.
-func (c *Collection) Keeps(d Descriptor) bool {
-	return c.changed[d.Head().ID] != nil || slices.Contains(c.shared, d.Head().ID)
 }
 
 // resolveChanged calls resolveTypes for all descriptors that the transaction has changed.

@@ -103,15 +103,29 @@ func (c *Collection) LockShared(ctx context.Context, id ID) (bool, error) {
 
 func (c *Collection) lockShared(ctx context.Context, id ID) (row []byte, ok bool, err error) {
 	row, ok, err = c.txn.Get(ctx, c.Temps().rowKey(id), kv.LockShare)
-	if ok && !slices.Contains(c.shared, id) {
-		c.shared = append(c.shared, id)
+	if ok {
+		c.shared.add(id)
 	}
 	return row, ok, err
 }
 
-// Shared is like LockShared for a stored descriptor that the transaction has not changed. It returns the newest version, or nil if
+// sharedLocks has the descriptors that a transaction has locked in shared mode. The value is false if a rollback to a savepoint may have
+// released the lock.
+type sharedLocks map[ID]bool
+
+func (l *sharedLocks) add(id ID) {
+	if *l == nil {
+		*l = sharedLocks{}
+	}
+	(*l)[id] = true
+}
+
+// Shared is like LockShared for a stored descriptor. It returns the newest version, or nil if
 // the object has been dropped. The catalog snapshot is then at least as new as the lock.
 func (c *Collection) Shared(ctx context.Context, id ID) (Descriptor, error) {
+	if c.changed[id] != nil {
+		return c.anywhere(id), nil
+	}
 	row, ok, err := c.lockShared(ctx, id)
 	if err != nil {
 		return nil, err
@@ -413,6 +427,9 @@ func (c *Collection) putNames(ctx context.Context, old, now Descriptor, private 
 // differ, because plans are valid only for these. A function may catch an error while its caller is planned.
 // If a read fails, the Collection is unchanged, so the caller can try again.
 func (c *Collection) RolledBackTo(ctx context.Context) error {
+	for id := range c.shared {
+		c.shared[id] = false
+	}
 	stored, kept := map[ID][]byte{}, map[ID]bool{}
 	for id, ch := range c.changed {
 		value, ok, err := c.txn.Get(ctx, c.Temps().rowKey(id), kv.LockNone)

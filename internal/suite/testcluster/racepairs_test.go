@@ -96,6 +96,44 @@ func TestPastSchemaRaces(t *testing.T) {
 	})
 }
 
+// TestHarmlessSchemaRaces runs pairs of blocks that use the same object without a conflict. Both must commit.
+func TestHarmlessSchemaRaces(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		a, b := connect(t, c, 1), connect(t, c, 2)
+		exec(t, a, "CREATE EXTENSION citext; CREATE TABLE t (v int); CREATE INDEX x1 ON t (v); CREATE INDEX x2 ON t (v)")
+		for _, tc := range []struct {
+			first, second string
+			waits         bool
+		}{
+			{"CREATE EXTENSION IF NOT EXISTS citext", "CREATE TABLE u (a citext)", false},
+			{"DROP INDEX x1", "CREATE VIEW v1 AS TABLE t", true},
+			{"CREATE VIEW v2 AS TABLE t", "DROP INDEX x2", true},
+		} {
+			exec(t, a, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT; "+tc.first)
+			exec(t, b, "BEGIN ISOLATION LEVEL READ COMMITTED; SELECT")
+			waits, outcome := begun(t, b, tc.second+"; COMMIT")
+			require.Equal(t, tc.waits, waits, tc.second)
+			exec(t, a, "COMMIT")
+			require.Equal(t, "COMMIT", outcome(), tc.second)
+		}
+	})
+}
+
+// TestLockAgainAfterSavepoint rolls back the statement that has locked a schema. The next use of the schema needs a new lock.
+func TestLockAgainAfterSavepoint(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		a, b := connect(t, c, 1), connect(t, c, 2)
+		exec(t, a, "CREATE SCHEMA s")
+		exec(t, a, "BEGIN; SAVEPOINT p; CREATE TABLE s.t (); ROLLBACK TO p; CREATE PUBLICATION pub FOR TABLES IN SCHEMA s")
+		dropped := blocked(t, b, "DROP SCHEMA s")
+		exec(t, a, "COMMIT")
+		require.Equal(t, "DROP SCHEMA", dropped())
+		require.Empty(t, exec(t, a, "TABLE pg_publication_namespace"))
+	})
+}
+
 // race is a pair of transactions. A runs on node 1.
 type race struct {
 	a []string

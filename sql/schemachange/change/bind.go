@@ -226,7 +226,7 @@ func ColumnIn(e ast.Expr) (found *ast.ColumnRef) {
 // CallsRoutines reports whether an expression calls user-defined functions that are not inlined. It also returns true for casts
 // to domains, because their checks may call functions.
 func CallsRoutines(e expr.Expr) bool {
-	return expr.Has(e, expr.CallsUserCode|expr.ChecksDomain)
+	return expr.Has(e, expr.MayRunUserCode)
 }
 
 // BindStored binds expressions from descriptors over a row of the table.

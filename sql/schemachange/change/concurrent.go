@@ -2,6 +2,7 @@ package change
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -37,8 +38,8 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	return deps
 }
 
-// newDependencies returns what is uses and was does not. was is nil for a new object. The IDs may also be those of parts, such as an
-// index or a row type, or of the objects of an extension.
+// newDependencies returns the objects and columns that the new version of a descriptor uses, and the old version does not. was is nil for a
+// new object. The IDs may also be those of parts, such as an index or a row type, or of the objects of an extension.
 func newDependencies(was, is catalog.Descriptor) (deps []catalog.Dependency) {
 	type use struct {
 		id     catalog.ID
@@ -93,7 +94,7 @@ func ownerIn(s *catalog.Snapshot, id, database catalog.ID) catalog.Descriptor {
 // VerifyDependencies makes the checks above for the changes of a statement, and refuses cycles. start is the catalog snapshot at
 // the start of the statement.
 func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.ChangeSet) error {
-	var needed []catalog.Dependency
+	needed := map[catalog.ID][]catalog.Dependency{} // by the object to lock
 	var reduced []catalog.Descriptor
 	for was, is := range changes.All {
 		if was != nil && removesParts(was, is) && !x.Catalog.Temps().IsPrivate(was.Head().ID) {
@@ -113,7 +114,9 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 			if !exists {
 				return errConflict(x.Catalog.Txn())
 			}
-			needed = dependOn(needed, object, dep.Columns...)
+			if object >= catalog.FirstUserID {
+				needed[object] = append(needed[object], dep)
+			}
 		}
 	}
 	ok, err := x.lockNeeded(needed, start, changes)
@@ -141,7 +144,7 @@ func (x *Txn) usedObject(start *catalog.Snapshot, changes *catalog.ChangeSet, id
 	case *catalog.Role, *catalog.Database: // LockReferencedRoles protects roles, and the session protects its database
 		return 0, true
 	case *catalog.Schema:
-		if x.Catalog.Keeps(d) { // usually so, which saves a round trip
+		if changes.HasShared(d.ID) { // usually so, which saves a round trip
 			return 0, true
 		}
 		return d.ID, true
@@ -165,23 +168,39 @@ func columnsOf(d catalog.Descriptor) []catalog.Column {
 
 // removesParts reports whether a change drops an object, an index or a column, or changes the type of a column.
 func removesParts(was, is catalog.Descriptor) bool {
-	return !satisfies(is, was, lists.Map(columnsOf(was), func(c catalog.Column) catalog.AttNum { return c.Num }))
+	all := catalog.Dependency{Columns: lists.Map(columnsOf(was), func(c catalog.Column) catalog.AttNum { return c.Num })}
+	return !satisfies(is, was, all) || len(droppedIndexes(was, is)) > 0
 }
 
-// lockNeeded locks the objects that the transaction has not changed itself. It reports whether they are still as in start.
-func (x *Txn) lockNeeded(needed []catalog.Dependency, start *catalog.Snapshot, changes *catalog.ChangeSet) (bool, error) {
-	slices.SortFunc(needed, func(a, b catalog.Dependency) int { return cmp.Compare(a.ID, b.ID) })
+// droppedIndexes returns the indexes that a change of a table removes.
+func droppedIndexes(was, is catalog.Descriptor) (dropped []*catalog.Index) {
+	old, wasTable := was.(*catalog.Table)
+	now, isTable := is.(*catalog.Table)
+	if !wasTable || !isTable {
+		return nil
+	}
+	for ix := range old.AllIndexes {
+		if now.IndexByOID(ix.OID) == nil {
+			dropped = append(dropped, ix)
+		}
+	}
+	return dropped
+}
+
+// lockNeeded locks the objects that the transaction has not changed itself. It reports whether they still satisfy the dependencies on
+// their versions in start.
+func (x *Txn) lockNeeded(needed map[catalog.ID][]catalog.Dependency, start *catalog.Snapshot, changes *catalog.ChangeSet) (bool, error) {
 	before := x.Node.Config.Source.Snapshot()
-	for _, dep := range needed {
-		if _, own := changes.Own(dep.ID); own {
+	for _, id := range slices.Sorted(maps.Keys(needed)) {
+		if _, own := changes.Own(id); own {
 			continue
 		}
-		was := cmp.Or(start.ByID(dep.ID), before.ByID(dep.ID))
-		is, err := x.Catalog.Shared(x.Ctx, dep.ID)
-		if err != nil || !satisfies(is, was, dep.Columns) {
+		was := cmp.Or(start.ByID(id), before.ByID(id))
+		is, err := x.Catalog.Shared(x.Ctx, id)
+		if err != nil || slices.ContainsFunc(needed[id], func(dep catalog.Dependency) bool { return !satisfies(is, was, dep) }) {
 			return false, err
 		}
-		if err := x.Attempt.Recheck(x, dep.ID); err != nil {
+		if err := x.Attempt.Recheck(x, id); err != nil {
 			return false, err
 		}
 	}
@@ -213,7 +232,7 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.Descrip
 			if was == nil {
 				continue
 			}
-			if is, own := changes.Own(was.Head().ID); own && !satisfies(is, was, dep.Columns) {
+			if is, own := changes.Own(was.Head().ID); own && !satisfies(is, was, dep) {
 				return false, nil
 			}
 		}
@@ -221,19 +240,14 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.Descrip
 	return true, nil
 }
 
-// satisfies reports whether a version of an object still has what another object may need of the earlier version was: the given columns with
-// their types, and all indexes. A query can rely on an index without naming it, as GROUP BY does on a primary key. is is nil if the object has
-// been dropped.
-func satisfies(is, was catalog.Descriptor, columns []catalog.AttNum) bool {
-	if is == nil {
+// satisfies reports whether a version of an object has all that a dependency needs of the earlier version was. is is nil if the object has
+// been dropped. A query that uses columns may also rely on the index of a constraint without storing its ID. For example, GROUP BY relies
+// on a primary key.
+func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
+	usesColumns := slices.ContainsFunc(dep.Columns, func(num catalog.AttNum) bool { return num > 0 })
+	needs := func(ix *catalog.Index) bool { return ix.OID == dep.ID || ix.Constraint != 0 && usesColumns }
+	if is == nil || slices.ContainsFunc(droppedIndexes(was, is), needs) {
 		return false
-	}
-	if old, ok := was.(*catalog.Table); ok {
-		for ix := range old.AllIndexes {
-			if now, ok := is.(*catalog.Table); ok && now.IndexByOID(ix.OID) == nil {
-				return false
-			}
-		}
 	}
 	now := map[catalog.AttNum]*types.T{}
 	for _, c := range columnsOf(is) {
@@ -242,7 +256,7 @@ func satisfies(is, was catalog.Descriptor, columns []catalog.AttNum) bool {
 		}
 	}
 	for _, old := range columnsOf(was) {
-		if t := now[old.Num]; !old.Dropped && (t == nil || t.OID != old.Type.OID || t.Typmod != old.Type.Typmod) && slices.Contains(columns, old.Num) {
+		if t := now[old.Num]; !old.Dropped && (t == nil || t.OID != old.Type.OID || t.Typmod != old.Type.Typmod) && slices.Contains(dep.Columns, old.Num) {
 			return false
 		}
 	}

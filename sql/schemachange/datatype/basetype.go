@@ -168,9 +168,6 @@ func baseTypeFunctions(x *change.Txn, t *catalog.Type, opts map[string]*ast.Defi
 			return sqlstate.Unsupported("a base type with the %s function %s", io.option, change.NameText(o.Func)).
 				WithDetail("The functions must be those of one built-in type for numbers, booleans, texts or bytes.")
 		}
-		if _, err := x.Catalog.LockShared(x.Ctx, id); err != nil {
-			return err
-		}
 		*io.id, b.Like = id, like
 	}
 	return nil

@@ -104,9 +104,6 @@ func CreateEventTrigger(x *change.Txn, stmt *ast.CreateEventTrigger) error {
 	if err != nil {
 		return err
 	}
-	if _, err := x.Catalog.LockShared(x.Ctx, f.ID); err != nil {
-		return err
-	}
 	g.Function = f.ID
 	return x.PutNew(g)
 }

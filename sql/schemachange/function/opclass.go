@@ -61,14 +61,14 @@ func CreateOperatorGroup(x *change.Txn, stmt *ast.CreateOperatorGroup) error {
 	if err := addMembers(x, g, stmt.Members); err != nil {
 		return err
 	}
-	return putGroup(x, g)
+	return x.Catalog.Put(x.Ctx, g)
 }
 
 func putNewFamily(x *change.Txn, g *catalog.OperatorGroup) error {
 	if err := claimGroup(x, g); err != nil {
 		return err
 	}
-	return putGroup(x, g)
+	return x.Catalog.Put(x.Ctx, g)
 }
 
 // claimGroup locks the name of a new group and sets its ID.
@@ -82,11 +82,6 @@ func claimGroup(x *change.Txn, g *catalog.OperatorGroup) error {
 	}
 	g.ID, err = x.NewID()
 	return err
-}
-
-// putGroup writes a group. Others cannot drop the objects that it uses until the transaction ends.
-func putGroup(x *change.Txn, g *catalog.OperatorGroup) error {
-	return x.Catalog.Put(x.Ctx, g)
 }
 
 // familyOfClass returns the family of a new class. If name is zero, the family has the name of the class, and is created if it
@@ -415,11 +410,6 @@ func SetKeyClass(x *change.Txn, strategy byte, k *catalog.IndexColumn, name ast.
 	k.OpClass, k.UserClass, k.Support = "", g.ID, members[i].Object
 	if method == "" && k.Support < catalog.FirstUserID && x.Session.PlanContext().Registry.FunctionByOID(types.OID(k.Support)) == nil {
 		k.Support = 0 // a function such as btint4cmp, which stands for the order of the type
-	}
-	for _, id := range []catalog.ID{k.UserClass, k.Support} {
-		if exists, err := x.Catalog.LockShared(x.Ctx, id); err != nil || !exists && id >= catalog.FirstUserID {
-			return cmp.Or(err, index.NoOpClass(method, g.Name))
-		}
 	}
 	return nil
 }

@@ -63,7 +63,7 @@ func lockExtension(x *change.Txn, name string) (*catalog.Extension, error) {
 	if id == 0 || err != nil {
 		return nil, err
 	}
-	d, err := x.Lock(id)
+	d, err := x.Catalog.Shared(x.Ctx, id) // others can still use the extension for new objects
 	e, _ := d.(*catalog.Extension)
 	return e, err
 }
