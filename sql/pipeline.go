@@ -12,6 +12,7 @@ import (
 // sequence of Execute messages that the client sends before it reads the answers. It can be repeated if the transaction began
 // with it and none of the answers has been sent. The bound parameters are kept for this. The answers to other messages (Parse,
 // Bind, Describe, Close) stay the same. These messages are not repeated, so the Close of a name that a step may have used prevents a repetition.
+// So does a call of a user's function during such a message (retrier.noteCalls).
 
 // pipeline records the executions in the current transaction.
 type pipeline struct {
@@ -74,14 +75,6 @@ func (l *pipeline) leave(s *session.State, st ast.Statement) {
 	}
 	if l.whole {
 		l.steps[len(l.steps)-1].after = s.Client.Mark()
-	}
-}
-
-// resetAfterCalls follows a message other than Execute. Such a message can call a user's function, for example to check a literal or a
-// parameter against its domain. A repetition would lose what the function has read and written. before is Txn.Calls before the message.
-func (l *pipeline) resetAfterCalls(s *session.State, before uint64) {
-	if s.Txn.Calls != before {
-		l.reset()
 	}
 }
 

@@ -98,7 +98,7 @@ func (s *Session) Bind(portalName, statement []byte, paramFormats []int16, param
 	defer s.recorder.EndMessage()
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
-	defer s.retrier.pipeline.resetAfterCalls(s.state, s.state.Txn.Calls)
+	defer s.retrier.noteCalls(s.state.Txn.Calls)
 	ps, err := s.prepared.find(statement)
 	if err != nil {
 		return s.failed(err, "")
@@ -665,9 +665,9 @@ func (ps *portals) startBound(running *portal) {
 	}
 	ps.eachUnstarted(func(p *portal) {
 		delete(ps.unstarted, p)
-		t.StartedBound = t.StartedBound || p != running && p.checksDomains()
+		t.WorkBeforeExecute = t.WorkBeforeExecute || p != running && p.checksDomains()
 		if p != running && p.awaitsSnapshot() {
-			t.StartedBound = true
+			t.WorkBeforeExecute = true
 			p.startErr = ps.start(p)
 		}
 	})

@@ -383,6 +383,7 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	if b.state.Txn.Catalog.HasChanges() {
 		b.routines.Forget()
 	}
+	// Unlike ctx, the context of the statement ends with a cancellation. The rollback then gives up on a range that does not answer.
 	if err := b.state.Txn.KV.RollbackTo(b.state.Ctx, sp.KV); err != nil {
 		return err
 	}

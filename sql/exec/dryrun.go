@@ -102,7 +102,7 @@ func (d *dryRun) permits(n plan.PhysNode) bool {
 	return ok && !slices.ContainsFunc(n.Kids(), func(k plan.PhysNode) bool { return !d.permits(k) })
 }
 
-const forbidsDryRun = expr.CallsUserCode | expr.ChecksDomain | expr.CallsVolatile
+const forbidsDryRun = expr.MayRunUserCode | expr.CallsVolatile
 
 func (d *dryRun) permitsExpr(e expr.Expr) bool {
 	return !plan.Contains(e, func(e expr.Expr) bool {

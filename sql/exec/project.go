@@ -66,7 +66,7 @@ func newProject(r *execution, in run.Operator, n *plan.PProject) *projectOp {
 		p.effects, p.rowByRow = true, t.Any(expr.OrdersEffects)
 		p.alternates = plan.PhysTraits(n.Input).Any(r.Plan.Effects())
 	}
-	p.onDemand = p.effects || slices.ContainsFunc(exprs, run.UserCode.In)
+	p.onDemand = p.effects || slices.ContainsFunc(exprs, expr.MayRunUserCode.In)
 	p.order = make([]int, 0, len(exprs))
 	var last []int
 	for i, e := range exprs {

@@ -252,7 +252,7 @@ func (e *Call) EvalBatch(ec *EvalContext, in *types.Batch, out *types.Vec) error
 	for i, a := range e.Args {
 		v, own, err := evalArg(ec, a, in)
 		if err != nil {
-			if in.Len() > 1 && sqlstate.CodeOf(err) == sqlstate.OutOfMemory && !Has(e, Immovable|CallsUserCode|ChecksDomain) {
+			if in.Len() > 1 && sqlstate.CodeOf(err) == sqlstate.OutOfMemory && !Has(e, Immovable|MayRunUserCode) {
 				// Memory may suffice for the arguments of one row but not for those of a batch.
 				return EachRow(ec, e, in, out)
 			}

@@ -87,6 +87,8 @@ const (
 	PerExecution = Mutable | Unfoldable | ReadsRow | ReadsOuterRow | ReadsParams
 	// Unrepeatable queries may return other rows in a second run with the same outer values.
 	Unrepeatable = CallsVolatile | ReadsChangingRows
+	// MayRunUserCode marks expressions that call a user's function, or may do so through the constraint of a domain.
+	MayRunUserCode = CallsUserCode | ChecksDomain
 	// ReadsTables marks expressions that read tables at the snapshot of the statement.
 	ReadsTables = RunsSubquery | ReadsSnapshot
 )

@@ -674,7 +674,7 @@ type PCTE struct {
 
 // MayCallUserCode reports whether the statement may call functions of users, which can run queries of their own.
 func (p *Physical) MayCallUserCode() bool {
-	return p.CallsMayWrite || p.Traits.Any(expr.CallsUserCode|expr.ChecksDomain)
+	return p.CallsMayWrite || p.Traits.Any(expr.MayRunUserCode)
 }
 
 // UsesSnapshot reports whether the statement, or a function that it calls, may read at the statement's snapshot.

@@ -216,7 +216,8 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	defer cancel()
 	switch {
 	case r.status == unknown:
-	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups) || s.Eval.Seed.IsSet(): // a seed survives the error
+	case s.Ctx.Cause() == session.ErrNeedsGateway || errors.Is(err, exec.ErrManyGroups) || s.Eval.Seed.IsSet():
+		// setseed must last even if the statement fails, but the answer cannot carry the seed. So the gateway runs the statement itself.
 		r.status = unsuitable
 	case deadlock || aborted || left || waited && lock.TimedOut:
 		r.failure = kv.Codec{}.AppendError(nil, err)

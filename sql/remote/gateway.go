@@ -403,7 +403,9 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 	}
 	req.txn.Export(t, at.node, role)
 	var grace time.Duration
-	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) || req.txn.ReadsOutliveError() { // its numbers and reads may count
+	// After a cancellation, wait briefly for the answer. It has the sequence values that the statement has drawn, and the reads that the
+	// commit must verify.
+	if role == txn.SoleWriter || p.Traits.Any(expr.CallsVolatile) || req.txn.ReadsOutliveError() {
 		grace = outcomeGrace
 	}
 	// Do not send an outdated plan. The other node would use definitions that are newer than the snapshot.

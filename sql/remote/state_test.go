@@ -59,7 +59,7 @@ var ways = map[string]map[reflect.Type]string{
 	"Only the gateway uses it, before or after the statement.": {
 		state:     "Closed MayPrecede OldestRead lastWrite timeoutAt siblings wakeFunc ended",
 		args:      "Settings Replication BuiltinSettings BeforeCommit",
-		txn:       "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements StartedBound Reading Attempt",
+		txn:       "Block Implicit Queried CommittedSeparately Started Date Savepoints Statements WorkBeforeExecute Reading Attempt",
 		freshness: "mayRead",
 		parts:     "remote block retrier",
 	},

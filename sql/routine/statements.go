@@ -420,14 +420,16 @@ func (x *interpreter) checkRow(d types.Datum) error {
 
 // returnQuery executes RETURN QUERY.
 func (x *interpreter) returnQuery(q *plpgsql.Rows) error {
-	rows, err := x.open(q, (*source).detach)
+	rows, err := x.open(q, func(rows *source) error {
+		if rows.withoutResult != nil {
+			return sqlstate.New(sqlstate.SyntaxError, "%s query does not return tuples", rows.withoutResult.Tag())
+		}
+		return rows.detach()
+	})
 	if err != nil {
 		return err
 	}
 	defer rows.close()
-	if rows.withoutResult != nil {
-		return sqlstate.New(sqlstate.SyntaxError, "%s query does not return tuples", rows.withoutResult.Tag())
-	}
 	want := []types.Field{{Type: x.result}}
 	if x.result.Family == types.FamRecord && (len(x.result.Fields) > 0 || x.result.Basic().Kind == 'c') {
 		want = x.result.Fields

@@ -75,8 +75,9 @@ type Txn struct {
 	// Begun counts the statements of the client that have begun. Calls counts the calls of user-defined functions. It also counts those
 	// checks of domains during planning whose results can change.
 	Begun, Calls uint64
-	// StartedBound means that a bound query has taken its snapshot or checked domains before its Execute. A restart would lose this.
-	StartedBound bool
+	// WorkBeforeExecute means that a bound query has taken its snapshot or checked domains, or that a function has written during Parse or
+	// Bind. A restart would lose this work.
+	WorkBeforeExecute bool
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
 	LastDefinition uint32
 	// Reading means that the client's statement has taken a snapshot to read tables. The next statement clears it.
@@ -322,7 +323,7 @@ func (s *State) CheckWritablePlan(p *plan.Physical, st ast.Statement) error {
 // IsFirst reports whether no statement has run in the transaction yet. The first statement can be repeated together with the
 // transaction.
 func (s *State) IsFirst() bool {
-	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.StartedBound
+	return s.Txn.Statements == 0 && len(s.Txn.Savepoints) == 0 && !s.Txn.WorkBeforeExecute
 }
 
 // TransactionID returns the ID of the session's transaction, or zero if there is none.
@@ -353,7 +354,7 @@ func (s *State) ResetTxn() {
 	t.Block, t.Implicit.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()
-	t.Numbers, t.LastDefinition, t.StartedBound = TxnNumbers{}, 0, false
+	t.Numbers, t.LastDefinition, t.WorkBeforeExecute = TxnNumbers{}, 0, false
 	s.Journal.End()
 	s.TxnCatalog.Store(nil)
 	s.MayPrecede.Store(false)

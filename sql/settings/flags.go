@@ -40,13 +40,13 @@ var flags = []struct {
 var listVariables = strings.Fields(`createrole_self_grant datestyle debug_io_direct listen_addresses local_preload_libraries log_connections
 	log_destination oauth_validator_libraries output_plugin_libraries restrict_nonsystem_relation_kind search_path session_preload_libraries
 	shared_preload_libraries synchronized_standby_slots synchronous_standby_names temp_tablespaces unix_socket_directories
-	wal_consistency_checking`)
+	wal_consistency_checking plpgsql.extra_errors plpgsql.extra_warnings`)
 
 // TakesList reports whether SET accepts several values for a variable. The text variables of Spanlite and of extensions accept them, and
 // check the joined text themselves.
 func TakesList(name string) bool {
-	if v, ok := Lookup(name); ok && strings.Contains(name, ".") {
-		return v.Kind == String
+	if v, ok := Lookup(name); ok && strings.Contains(name, ".") && v.Kind == String {
+		return true
 	}
 	return slices.Contains(listVariables, strings.ToLower(name))
 }

@@ -201,8 +201,8 @@ func TestPipelineIsRepeated(t *testing.T) {
 	require.Equal(t, []string{"[1]", "[23]", "[100]"}, rows)
 }
 
-// TestDomainCallsBeforeConflict lets a domain write a row and send a notice at Parse or Bind, before the UPDATE meets a conflict. A
-// repetition must not lose the row or double the notice. So a pipeline fails as in PostgreSQL, and only a single statement is repeated.
+// TestDomainCallsBeforeConflict lets a domain write a row or send a notice at Parse or Bind, before the UPDATE meets a conflict. A
+// repetition must not lose the row or double the notice. So the transaction fails as in PostgreSQL, unless a single statement has not written.
 func TestDomainCallsBeforeConflict(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -216,15 +216,18 @@ func TestDomainCallsBeforeConflict(t *testing.T) {
 	defer conn.Close(ctx)
 	a, b := sqlclient.Connect(t, ctx, n), sqlclient.Client{T: t, Conn: conn}
 	a.Must(ctx, `CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0); CREATE TABLE log (v int);
-		CREATE FUNCTION logs(v int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN INSERT INTO log VALUES (v); RAISE NOTICE ''checked''; RETURN true; END';
-		CREATE DOMAIN logged AS int CHECK (logs(VALUE))`)
+		CREATE FUNCTION logs(v int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN PERFORM FROM t; INSERT INTO log VALUES (v); RETURN true; END';
+		CREATE FUNCTION tells() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RAISE NOTICE ''checked''; RETURN true; END';
+		CREATE DOMAIN logged AS int CHECK (logs(VALUE)); CREATE DOMAIN told AS int CHECK (tells())`)
 	b.Must(ctx, "SET default_transaction_isolation = 'repeatable read'")
 	const withParameter, withLiteral = "UPDATE t SET v = v + $1::logged", "UPDATE t SET v = v + ('{10}'::logged[])[1]"
 	for _, tc := range []struct {
 		statements []string
 		code, rows string
 	}{
-		{[]string{withParameter}, "", "[11 1]"},
+		{[]string{"UPDATE t SET v = v + $1::told"}, "", "[11 0]"},
+		{[]string{withParameter}, "40001", "[1 0]"},
+		{[]string{withLiteral}, "", "[11 1]"}, // without a transaction, Parse leaves the check to Execute
 		{[]string{"SELECT v FROM t", withParameter}, "40001", "[1 0]"},
 		{[]string{"SELECT v FROM t", withLiteral}, "40001", "[1 0]"},
 	} {
@@ -234,7 +237,7 @@ func TestDomainCallsBeforeConflict(t *testing.T) {
 		pipeline := b.Conn.StartPipeline(ctx)
 		for _, text := range tc.statements {
 			var params [][]byte
-			if text == withParameter {
+			if strings.Contains(text, "$1") {
 				params = [][]byte{[]byte("10")}
 			}
 			pipeline.SendQueryParams(text, params, nil, nil, nil)
@@ -244,9 +247,7 @@ func TestDomainCallsBeforeConflict(t *testing.T) {
 		a.Must(ctx, "COMMIT")
 		require.Equal(t, tc.code, sqlclient.Code(pipeline.Close()), tc.statements)
 		sqlclient.RequireRows(t, ctx, a, "SELECT v, (SELECT count(*) FROM log) FROM t", tc.rows)
-		if tc.code == "" {
-			require.Equal(t, 1, notices)
-		}
+		require.Equal(t, strings.Count(tc.statements[0], "told"), notices)
 	}
 }
 

@@ -13,18 +13,17 @@ import (
 // sees no error. Scans, filters and projections imitate this: they return the rows of the batch before the failing one, and the
 // error with the next call.
 //
-// Only a data error in expressions without side effects may wait. A reader may stop early, and then nothing would undo the writes
-// of the failing row. Any other error drops the whole batch. A second evaluation, row by row, finds the failing row. So a statement
-// without errors pays nothing. An INSERT reads all rows of its projections, so their other errors may wait too.
+// An error may wait only if the failing row has left no effects, because a reader that stops early would never undo them. There are two
+// ways to find this row:
 //
-// A user's function must not run twice. So if the reader may stop early, a projection calls the function only for the wanted rows. A
-// condition calls it for one row at a time, and undoes the call that fails.
+//   - Built-in expressions without side effects run a second time, row by row. So a statement without errors pays nothing.
+//   - A user's function must not run twice. If the reader may stop early, a condition calls the function for one row at a time, and undoes
+//     the call that fails. A projection calls it only for the rows that the reader wants.
+//
+// Any other error drops the whole batch. An INSERT is an exception: it reads all rows of its projections, so all their errors may wait.
 
-// UserCode marks the expressions that may call a user's function.
-const UserCode = expr.CallsUserCode | expr.ChecksDomain
-
-// ordered marks the expressions that must not run again, and whose errors must not wait.
-const ordered = expr.RunsSubquery | expr.HasEffects | expr.ReadsSequence
+// notRepeatable marks the expressions that must not run again, and whose effects no savepoint around a call would undo.
+const notRepeatable = expr.RunsSubquery | expr.HasEffects | expr.ReadsSequence
 
 // IsDataError reports whether err has an SQLSTATE of class 22, and does not come from user code.
 func IsDataError(err error) bool {
@@ -33,7 +32,7 @@ func IsDataError(err error) bool {
 
 // MayEvaluateAgain reports whether a second evaluation of expressions would repeat their error, and have no other effect.
 func MayEvaluateAgain(cause error, exprs ...expr.Expr) bool {
-	return IsDataError(cause) && !slices.ContainsFunc(exprs, (ordered|UserCode).In)
+	return IsDataError(cause) && !slices.ContainsFunc(exprs, (notRepeatable|expr.MayRunUserCode).In)
 }
 
 // filterEachRow selects the rows of b that satisfy a condition, one at a time. After an error that may wait, b has those before the failing
@@ -67,7 +66,7 @@ func ApplyCondition(ec *expr.EvalContext, conds []expr.Expr, prefetchers []Prefe
 		}
 	}
 	cond := conds[i]
-	if wanted.Rows > 0 && !wanted.All && b.Len() > 1 && UserCode.In(cond) && !ordered.In(cond) {
+	if wanted.Rows > 0 && !wanted.All && b.Len() > 1 && expr.MayRunUserCode.In(cond) && !notRepeatable.In(cond) {
 		return filterEachRow(ec, cond, b)
 	}
 	err := expr.Filter(ec, cond, b)

@@ -114,7 +114,7 @@ func (r *State) bindOne(e expr.Expr) expr.Expr {
 	}
 	switch e.(type) {
 	case *expr.Case, *expr.Coalesce:
-		if expr.Has(e, expr.CallsUserCode|expr.ChecksDomain) { // the rows decide whether the function runs
+		if expr.Has(e, expr.MayRunUserCode) { // the rows decide whether the function runs
 			return e
 		}
 	}

@@ -151,7 +151,7 @@ func plainValues(t *types.T) bool { return t.Family != types.FamRecord && t.Fami
 
 // unstable returns expr.CallsStable if the result of a stable function can change, because the statement may call set_config.
 func (x *storedInput) unstable() expr.Traits {
-	return expr.CallsStable.If(x.r.Plan.Traits.Any(expr.CallsVolatile | expr.CallsUserCode | expr.ChecksDomain))
+	return expr.CallsStable.If(x.r.Plan.Traits.Any(expr.CallsVolatile | expr.MayRunUserCode))
 }
 
 // findKeys looks for equalities between the row and outer rows.
@@ -172,7 +172,7 @@ func (x *storedInput) findKeys() {
 
 // keyTraits decide whether an expression can be a key. It must read only one side, and permit an evaluation in advance. For example, a
 // user-defined function could reveal a row that an earlier condition hides.
-const keyTraits = expr.ReadsRow | expr.ReadsOuterRow | expr.Immovable | expr.CallsUserCode | expr.ChecksDomain
+const keyTraits = expr.ReadsRow | expr.ReadsOuterRow | expr.Immovable | expr.MayRunUserCode
 
 // open begins a run for the current outer rows. It returns false if their keys cannot be computed. The conditions then report the
 // error, if a row gets that far.

@@ -40,7 +40,7 @@ func (r *State) mayClaim(n *plan.PInsert) bool {
 // mayReadEarly reports whether the statement, which updates the table of w, may lock rows with txn.Locking.Early. Nothing that it
 // computes may survive a rollback. The caller also makes sure that the result waits for the commit, or does not depend on the values.
 func (r *State) mayReadEarly(w *plan.TableWrite) bool {
-	const reveals = expr.HasEffects | expr.MayWrite | expr.CallsUserCode | expr.ChecksDomain | expr.ReadsTables
+	const reveals = expr.HasEffects | expr.MayWrite | expr.MayRunUserCode | expr.ReadsTables
 	return r.LateChecks && !r.Plan.Traits.Any(reveals) && len(r.Plan.CTEs) == 0 && len(w.Table.Triggers) == 0 && !w.Table.Partitioned()
 }
 

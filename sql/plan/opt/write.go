@@ -313,7 +313,7 @@ func (o *optimizer) planUpdate(n *plan.Update) *phys {
 // lockForUpdate returns the lock on the rows of an UPDATE. As in PostgreSQL, it is FOR UPDATE if a referenceable key changes, or if the
 // statement sets such a key and has BEFORE triggers. The executor strengthens the lock later where this cannot be predicted.
 func lockForUpdate(n *plan.Update) plan.LockTarget {
-	const unpredictable = expr.Immovable | expr.HasEffects | expr.CallsUserCode | expr.ChecksDomain
+	const unpredictable = expr.Immovable | expr.HasEffects | expr.MayRunUserCode
 	t, target := n.Rel.Table, plan.LockTarget{Rel: n.Rel, Strength: kv.LockNoKeyUpdate}
 	for _, s := range n.Set {
 		old := n.Rel.Cols[s.Ord]

@@ -100,3 +100,6 @@ create table not_returned (n bigint);
 create sequence not_drawn;
 do $$ declare r record; begin for r in insert into not_returned values (nextval('not_drawn')) loop end loop; end $$;
 select is_called from not_drawn;
+create function returns_nothing() returns setof int language plpgsql as $$ begin return query insert into not_returned values (nextval('not_drawn')); end $$;
+select returns_nothing();
+select is_called from not_drawn;

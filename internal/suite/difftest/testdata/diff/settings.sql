@@ -106,3 +106,6 @@ set application_name = a, b;
 set work_mem = '1MB', '2MB';
 set app.custom = a, b;
 create function with_list() returns int set application_name = a, b return 1;
+do 'begin end';
+set plpgsql.extra_warnings = shadowed_variables, too_many_rows;
+reset plpgsql.extra_warnings;
