@@ -377,11 +377,11 @@ func (b *binder) between(e *ast.Between) (expr.Expr, error) {
 		from, to, both, either = "<", ">", expr.NewOr, expr.NewAnd
 	}
 	within := func(lo, hi expr.Expr) (expr.Expr, error) {
-		l, err := b.op(registry, from, x, lo, e.Pos)
+		l, err := b.op(registry, from, x, lo, e.OpPos)
 		if err != nil {
 			return nil, err
 		}
-		h, err := b.op(registry, to, x, hi, e.Pos)
+		h, err := b.op(registry, to, x, hi, e.OpPos)
 		if err != nil {
 			return nil, err
 		}

@@ -116,7 +116,9 @@ type Between struct {
 	High      Expr `d:"3"`
 	Not       bool `d:"4"`
 	Symmetric bool `d:"5"`
-	Implied   `d:"6"`
+	// OpPos is the position of [NOT] BETWEEN.
+	OpPos   Pos
+	Implied `d:"6"`
 }
 
 // In is x [NOT] IN (list) or x [NOT] IN (query). Exactly one of List and Query is set.

@@ -81,6 +81,10 @@ func (p *Parser) buildExpr(n gast.ExprNode) ast.Expr {
 		// The fragment has a bracket around the lower bound. The source token of this bracket is BETWEEN.
 		at := p.frag.tokenAt(n.Left.OriginTextPosition())
 		b.Symmetric = p.Tokens[at].Keyword == token.BETWEEN && p.Tokens[at+1].Keyword == token.SYMMETRIC
+		if b.Not {
+			at--
+		}
+		b.OpPos = p.TokPos(at)
 		return b
 	case *gast.PatternLikeOrIlikeExpr:
 		return p.buildMatch(n)

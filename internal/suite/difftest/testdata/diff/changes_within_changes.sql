@@ -11,7 +11,9 @@ alter table t add c int default once('insert into log values (1)');
 commit;
 table log;
 
+-- @permanent the change of a temporary table may have chosen names in the same schema
 alter table t add check (once('create temp table scratch as select 1') = 1);
+-- @permanent the previous statement has failed
 table scratch;
 
 -- It must not change the table.
@@ -87,6 +89,7 @@ begin;
 -- @differs PostgreSQL has already dropped the column
 alter table narrowed drop b, add check (once('create temp table kept (x int default (first_row()).b)') = 1);
 rollback;
+-- @permanent the change of a temporary table may have chosen names in the same schema
 alter table narrowed add check (once('create temp table plain (x int primary key default 1 check (x > 0), y text unique)') = 1);
 
 -- A function below a STABLE one does not run in a subtransaction.

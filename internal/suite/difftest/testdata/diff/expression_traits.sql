@@ -51,3 +51,8 @@ create index on booking (day) where during && '[now,)';
 create index on booking (day) where at > '12:00';
 create index on booking ((day > 'today'));
 create index on booking ((during::text));
+
+-- A missing operator is reported at [NOT] BETWEEN.
+-- @each form = between | not between | between symmetric | not between asymmetric
+-- @each bounds = true and 2 | (true) and 2 | 1 and true | 1 + 1 and now() | -1::int::bool and 2
+select 1 {form} {bounds};
