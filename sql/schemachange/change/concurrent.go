@@ -76,8 +76,8 @@ func newDependencies(was, is catalog.Descriptor) (deps []catalog.Dependency) {
 	return deps
 }
 
-// ownerIn returns the object of a snapshot that has an ID, or a part with this ID. For the objects and types of an extension, it returns the
-// extension in the given database. It returns nil if there is none.
+// ownerIn returns the descriptor to which an ID belongs, or nil if the snapshot has none. The ID of a part, such as an index, belongs to its
+// table or type. The ID of an extension's function or type belongs to that extension in the given database.
 func ownerIn(s *catalog.Snapshot, id, database catalog.ID) catalog.Descriptor {
 	name := catalog.ExtensionWith(id)
 	if name == "" {
