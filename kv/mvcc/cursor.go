@@ -329,10 +329,7 @@ func (c *Cursor) committedWrite(i *Intent) (w *IntentWrite, ts hlc.Timestamp) {
 	if t == nil {
 		return nil, 0
 	}
-	if t.Epoch == i.Txn.Epoch {
-		w = i.Current(t)
-	}
-	return w, t.WriteTS
+	return i.Current(t), t.WriteTS
 }
 
 // classify decides whether a read ignores an intent, returns its value, or conflicts with it. If the intent's transaction has committed,
@@ -342,10 +339,8 @@ func (c *Cursor) classify(i *Intent, o *ReadOptions) (*IntentWrite, intentAction
 		return nil, intentIgnore
 	}
 	if o.isOwn(i) {
-		if i.Txn.Epoch == o.Txn.Epoch {
-			if w := i.Current(o.Txn); w != nil {
-				return w, intentVisible
-			}
+		if w := i.Current(o.Txn); w != nil {
+			return w, intentVisible
 		}
 		return nil, intentIgnore
 	}

@@ -75,8 +75,11 @@ func newIntentWrite(seq uint32, flags byte, value []byte) IntentWrite {
 }
 
 // Current returns the latest write of the intent that was not rolled back to a savepoint, or nil if all were. The rolled-back sequence
-// numbers come from txn.IgnoredSeqs.
+// numbers come from txn.IgnoredSeqs. Current also returns nil if the intent is from another epoch than txn.
 func (i *Intent) Current(txn *kv.TxnMeta) *IntentWrite {
+	if i.Txn.Epoch != txn.Epoch {
+		return nil
+	}
 	for k := len(i.Writes) - 1; k >= 0; k-- {
 		if !txn.Ignored(i.Writes[k].Seq) {
 			return &i.Writes[k]
@@ -390,7 +393,7 @@ func (c *Cursor) exists(req *IntentRequest, i *Intent, newest Newest) (hlc.Times
 		if ts == 0 || w != nil {
 			return ts, w != nil && !w.Deleted
 		}
-	case i.Txn.Epoch == req.Txn.Epoch:
+	default:
 		if w := i.Current(req.Txn); w != nil {
 			return 0, w.Seq < req.Seq && !w.Deleted
 		}

@@ -105,7 +105,7 @@ func (e *evaluation) mayOverwrite(o *kv.Op, found *locktable.Status) error {
 		if i, err = mvcc.GetIntent(e.c, o.Key); i != nil && i.Txn.ID != t.ID {
 			if before := e.p.committedFor(i); before != nil {
 				n.TS, n.HasVersions = max(n.TS, before.WriteTS), true
-				if w := i.Current(before); w != nil && before.Epoch == i.Txn.Epoch {
+				if w := i.Current(before); w != nil {
 					n.Live = !w.Deleted
 				}
 			}
