@@ -383,6 +383,9 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	if b.state.Txn.Catalog.HasChanges() {
 		b.routines.Forget()
 	}
+	// A rollback that fails has already dropped the writes, but not their notifications and their entries in the journal. A rollback to a later
+	// savepoint would let the transaction commit in this state. So these savepoints end in any case.
+	defer b.forgetSavepoints(i + 1)
 	// Unlike ctx, the context of the statement ends with a cancellation. The rollback then gives up on a range that does not answer.
 	if err := b.state.Txn.KV.RollbackTo(b.state.Ctx, sp.KV); err != nil {
 		return err
@@ -406,7 +409,6 @@ func (b *block) revertTo(ctx context.Context, i int) error {
 	b.state.Txn.ReadOnly, b.state.Txn.Deferrable = sp.ReadOnly, sp.Deferrable
 	b.state.UseRole()
 	b.files.RollBack(i)
-	b.forgetSavepoints(i + 1)
 	return nil
 }
 

@@ -128,6 +128,8 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key, keep uint32) error {
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] && (keep == 0 || l.Seq > keep) })
 	})
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
 	if keep != 0 {
 		b := t.extraBatch(len(ks))
 		for i, key := range ks {
@@ -135,7 +137,7 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key, keep uint32) error {
 		}
 		return t.db.cfg.Sender.Send(ctx, b)
 	}
-	err := t.db.unlock(context.WithoutCancel(ctx), &t.meta, spans, false)
+	err := t.db.unlock(ctx, &t.meta, spans, false)
 	if err != nil {
 		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans})
 	}

@@ -233,7 +233,7 @@ func spillBatches(ops []kv.Op, opsMax int) iter.Seq[[]kv.Op] {
 	}
 }
 
-// sendBatch sends one batch of writes before the commit, and sends it again if the answer is lost. Repeating is safe because the
+// sendBatch sends one batch of writes or a heartbeat before the commit, and sends it again if the answer is lost. Repeating is safe because the
 // coordinator has not tried to commit yet, so no recovery can have committed the transaction. If another transaction has aborted this one,
 // the range refuses the batch.
 func (db *DB) sendBatch(ctx context.Context, b *kv.Batch) error {
@@ -384,7 +384,7 @@ func (db *DB) beat(ctx context.Context, meta *kv.TxnMeta, sent hlc.Timestamp) er
 		Txn: meta, GatewayNode: db.cfg.Node,
 		Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: meta.Anchor, TS: sent}},
 	}
-	if err := db.cfg.Sender.Send(ctx, &b); err != nil {
+	if err := db.sendBatch(ctx, &b); err != nil {
 		return err
 	}
 	if b.Ops[0].TxnStatus == kv.TxnAborted {

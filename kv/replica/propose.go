@@ -32,8 +32,12 @@ func (l lostCommand) release(r *Replica) {
 	l.early.end()
 }
 
+// cancelGrace is how long a cancelled request still waits for its proposal. If it is too short, a cancellation makes the outcome of a healthy
+// commit unknown. If it is too long, the timeouts of clients come late while a range has no quorum.
+const cancelGrace = time.Second
+
 // propose proposes the request's writes to Raft, and waits until this replica has applied them. A proposed command cannot be cancelled. So
-// the wait ignores the client's context, and times out after Config.ProposalWait instead.
+// the wait outlasts the client's context by cancelGrace. It takes at most Config.ProposalWait.
 //
 // The Raft group reports whether a failed proposal has certainly had no effect. Neither the group nor this package proposes a command
 // twice. So a command takes effect at most once, and the caller may send the request again if nothing was done (I10).
@@ -113,6 +117,10 @@ func (r *Replica) run(ctx context.Context, p *pending, c *command, term raftgrou
 		// The range has several voters, so the proposal may never be decided if the quorum is lost. Limit the wait.
 		detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.ProposalWait)
 		defer cancel()
+		if ctx.Done() != nil {
+			stop := context.AfterFunc(ctx, func() { time.AfterFunc(cancelGrace, cancel) })
+			defer stop()
+		}
 		wait = detached
 	} else if ctx.Done() != nil {
 		wait = context.WithoutCancel(ctx)

@@ -47,6 +47,8 @@ type Context struct {
 	err       error
 	deadline  time.Time
 	stopTimer func() bool
+	// timeoutErr is the cause of the cancellation at the deadline.
+	timeoutErr error
 	// generation lets a timer detect that its statement has already ended.
 	generation uint64
 
@@ -75,7 +77,7 @@ func (c *Context) Begin(timeout time.Duration, timeoutErr error) {
 		c.done, c.closed = nil, false
 	}
 	if timeout > 0 {
-		c.deadline = time.Now().Add(timeout)
+		c.deadline, c.timeoutErr = time.Now().Add(timeout), timeoutErr
 		generation := c.generation
 		c.stopTimer = c.clock.At(c.clock.Now().Add(timeout), func() {
 			c.mu.Lock()
@@ -127,6 +129,15 @@ func (c *Context) Cancel(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cancelLocked(cause)
+}
+
+// CheckDeadline cancels the running statement if its deadline has passed. A request to another node has its own timer, which can fire first.
+func (c *Context) CheckDeadline() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.deadline.IsZero() && !time.Now().Before(c.deadline) {
+		c.cancelLocked(c.timeoutErr)
+	}
 }
 
 func (c *Context) cancelLocked(cause error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 )
 
 // TestStatementContextIsReused cancels statements that have derived contexts, and starts the next statement at once. The derived
@@ -44,5 +45,16 @@ func TestStatementContextIsReused(t *testing.T) {
 	}
 	if len(c.after) > 0 {
 		t.Fatalf("%d functions are left", len(c.after))
+	}
+}
+
+// TestDeadlineBeforeTimer checks the cause of a statement whose deadline has passed, but whose timer has not fired yet.
+func TestDeadlineBeforeTimer(t *testing.T) {
+	timeout := errors.New("timeout")
+	for after, want := range map[time.Duration]error{-time.Millisecond: timeout, time.Hour: nil} {
+		c := &Context{parent: t.Context(), running: true, deadline: time.Now().Add(after), timeoutErr: timeout}
+		if c.CheckDeadline(); c.Cause() != want {
+			t.Errorf("with a deadline in %v, the cause is %v", after, c.Cause())
+		}
 	}
 }

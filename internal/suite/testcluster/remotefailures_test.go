@@ -240,6 +240,70 @@ func TestTimeoutWithoutQuorum(t *testing.T) {
 	}
 }
 
+// TestTimeoutAtLeaseholderWithoutQuorum lets a write time out on the node that has proposed it. The proposal cannot be withdrawn, and must not
+// keep the client waiting. Only a commit has an unknown outcome.
+func TestTimeoutAtLeaseholderWithoutQuorum(t *testing.T) {
+	for statement, code := range map[string]string{"UPDATE t SET v = 1 WHERE id = 1": "40003", "BEGIN; INSERT INTO t SELECT generate_series(2, 20000)": "57014"} {
+		Simulate(t, func(t *testing.T) {
+			c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0)", map[string]int{"t": 1})
+			exec(t, s, "SET statement_timeout = 700")
+			c.Partition(1)
+			began := time.Now()
+			_, err := s.Exec(t.Context(), statement)
+			require.Equal(t, code, SQLState(err), statement)
+			require.Less(t, time.Since(began), 4*time.Second, statement)
+			c.Heal()
+		})
+	}
+}
+
+// TestRollbackToIsRepeated lets ROLLBACK TO fail because a range does not answer. The next one must free the rows. A later savepoint must be
+// gone, because the writes before it are.
+func TestRollbackToIsRepeated(t *testing.T) {
+	for _, rows := range []int{10, 20000} {
+		Simulate(t, func(t *testing.T) {
+			c, s := startAway(t, fmt.Sprintf("CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT generate_series(1, %d), 0", rows), nil)
+			exec(t, s, "SET spanlite.remote_execution = off; SET statement_timeout = 100")
+			exec(t, s, "BEGIN; SAVEPOINT s; SET LOCAL statement_timeout = 0; UPDATE t SET v = 2; SAVEPOINT later; SET LOCAL statement_timeout = 100")
+			c.Partition(1)
+			_, err := s.Exec(t.Context(), "ROLLBACK TO s")
+			require.Error(t, err)
+			c.Heal()
+			_, err = s.Exec(t.Context(), "ROLLBACK TO later")
+			require.Equal(t, "3B001", SQLState(err))
+			exec(t, s, "ROLLBACK TO s")
+			exec(t, connect(t, c, 3), "SET lock_timeout = 1000; UPDATE t SET v = 4 WHERE id = 1")
+			exec(t, s, "SET LOCAL statement_timeout = 0; COMMIT")
+			require.Equal(t, [][]string{{"4"}}, exec(t, connect(t, c, 3), "SELECT sum(v) FROM t"))
+		})
+	}
+}
+
+// TestAdvisoryUnlockWithoutQuorum checks that a timeout ends the release of an advisory lock whose range does not answer.
+func TestAdvisoryUnlockWithoutQuorum(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
+		exec(t, s, "SELECT pg_advisory_lock(1), pg_advisory_lock(2); SET statement_timeout = 200")
+		c.Partition(1)
+		began := time.Now()
+		_, _ = s.Exec(t.Context(), "SELECT pg_advisory_unlock(1)") // the lock is released in the background, so both results are right
+		require.Less(t, time.Since(began), 3*time.Second)
+		c.Heal()
+		exec(t, connect(t, c, 3), "SELECT pg_advisory_lock(1)")
+	})
+}
+
+// TestAdvisoryLockIsSharedAgainAfterTimeout ends a transaction that has made a shared advisory lock of its session exclusive.
+func TestAdvisoryLockIsSharedAgainAfterTimeout(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
+		exec(t, s, "SELECT pg_advisory_lock_shared(7); SET statement_timeout = 300")
+		_, err := s.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7), pg_sleep(2)")
+		require.Equal(t, "57014", SQLState(err))
+		require.Equal(t, [][]string{{"t"}}, exec(t, connect(t, c, 3), "SELECT pg_try_advisory_lock_shared(7)"))
+	})
+}
+
 // TestSpilledInsertOverNewerDeletion inserts a key that was deleted after the snapshot. The old entries of the row's indexes must not
 // stay visible beside the new row.
 func TestSpilledInsertOverNewerDeletion(t *testing.T) {
