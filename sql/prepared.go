@@ -92,7 +92,7 @@ func (s *Session) Parse(name, text string, paramTypes []uint32) error {
 	}
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
-	defer s.retrier.noteCalls(s.state.Txn.Calls)
+	defer s.retrier.noteCallsOfPlanning(s.state.Txn.Calls)
 	if err := s.prepared.prepareText(name, text, paramTypes, s.block); err != nil {
 		return s.failed(err, text)
 	}
@@ -244,7 +244,7 @@ func (all *preparedStatements) find(name []byte) (*preparedStatement, error) {
 func (s *Session) DescribeStatement(name []byte) (StatementDescription, error) {
 	s.beginStatement()
 	defer s.state.Ctx.Finish()
-	defer s.retrier.noteCalls(s.state.Txn.Calls)
+	defer s.retrier.noteCallsOfPlanning(s.state.Txn.Calls)
 	ps, err := s.prepared.find(name)
 	if err != nil {
 		return StatementDescription{}, s.failed(err, "")

@@ -132,6 +132,15 @@ func (r *retrier) noteCalls(before uint64) {
 	}
 }
 
+// noteCallsOfPlanning is like noteCalls, for Parse and Describe. No restart repeats their checks. So a transaction with a single snapshot
+// must keep it once a function has read from it.
+func (r *retrier) noteCallsOfPlanning(before uint64) {
+	r.noteCalls(before)
+	if t := &r.state.Txn; t.Calls != before && t.KV != nil && t.KV.Isolation() != kv.ReadCommitted && t.KV.Used() {
+		t.WorkBeforeExecute = true
+	}
+}
+
 // canRepeat reports whether the next statement can be repeated even after it has written.
 func (r *retrier) canRepeat(policy retryPolicy) bool {
 	s, t := r.state, &r.state.Txn

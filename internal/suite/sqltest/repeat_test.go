@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/internal/suite/sqlclient"
@@ -248,6 +249,32 @@ func TestDomainCallsBeforeConflict(t *testing.T) {
 		require.Equal(t, tc.code, sqlclient.Code(pipeline.Close()), tc.statements)
 		sqlclient.RequireRows(t, ctx, a, "SELECT v, (SELECT count(*) FROM log) FROM t", tc.rows)
 		require.Equal(t, strings.Count(tc.statements[0], "told"), notices)
+	}
+}
+
+// TestReadAtParseIsNotForgotten lets a domain read a row during Parse. The client has learnt that the check has passed, so the first statement
+// must not move the transaction to a snapshot at which the check fails.
+func TestReadAtParseIsNotForgotten(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	n := startNode(t, inMemory())
+	a, b := sqlclient.Connect(t, ctx, n), sqlclient.Connect(t, ctx, n)
+	a.Must(ctx, `CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t VALUES (1, 0);
+		CREATE FUNCTION untouched() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT v FROM t) = 0; END';
+		CREATE DOMAIN checked AS int CHECK (untouched()); CREATE DOMAIN positive AS int CHECK (VALUE > 0)`)
+	for level, code := range map[string]string{"SERIALIZABLE": "40001", "REPEATABLE READ": "40001", "READ COMMITTED": ""} {
+		a.Must(ctx, "UPDATE t SET v = 0")
+		b.Must(ctx, "BEGIN ISOLATION LEVEL "+level)
+		// Parse calls functions only once the transaction has begun its work. The Bind begins it, without being a statement.
+		frontend := b.Conn.Frontend()
+		frontend.Send(&pgproto3.Parse{Query: "SELECT $1::positive"})
+		frontend.Send(&pgproto3.Bind{Parameters: [][]byte{[]byte("1")}})
+		frontend.Send(&pgproto3.Close{ObjectType: 'P'})
+		_, err := b.Conn.Prepare(ctx, "", "SELECT '{1}'::checked[]", nil)
+		require.NoError(t, err)
+		a.Must(ctx, "UPDATE t SET v = 1")
+		require.Equal(t, code, sqlclient.Code(b.Exec(ctx, "UPDATE t SET v = v + 1")), level)
+		b.Must(ctx, "ROLLBACK")
 	}
 }
 
