@@ -137,20 +137,25 @@ func TablesHolding(c *Collection, oid types.OID) []*Table {
 		return nil
 	}
 	var tables []*Table
-	for _, id := range reachable(owner.Head().ID, func(list []ID, id ID) []ID {
-		for d := range Referring[Descriptor](c, typeIDs(c.anywhere(id))...) {
-			if holds(d, func(types.OID) bool { return true }) {
-				list = append(list, d.Head().ID)
-			}
-		}
-		return list
-	}) {
+	for _, id := range Holders(c, owner.Head().ID) {
 		if t, ok := c.anywhere(id).(*Table); ok {
 			tables = append(tables, t)
 		}
 	}
 	slices.SortFunc(tables, func(a, b *Table) int { return cmp.Compare(a.ID, b.ID) })
 	return tables
+}
+
+// Holders returns the descriptors that may contain a type of the descriptor owner, also inside of other types.
+func Holders(in Searchable, owner ID) []ID {
+	return reachable(owner, func(list []ID, id ID) []ID {
+		for d := range Referring[Descriptor](in, typeIDs(in.anywhere(id))...) {
+			if holds(d, func(types.OID) bool { return true }) {
+				list = append(list, d.Head().ID)
+			}
+		}
+		return list
+	})
 }
 
 // typeIDs returns the OIDs of the types that a descriptor defines. d may be nil.

@@ -48,8 +48,16 @@ type ValueMapper func(typ types.OID, encoded []byte) []byte
 
 // References returns the IDs that Renumber would look up. part points to a descriptor or to a part of one,
 // such as an Index. An ID can occur several times.
-func References(part any) (ids []ID) {
-	r := renumbering{replace: func(id ID) (ID, bool) {
+func References(part any) []ID { return references(part, nil) }
+
+// ReferencesAndAttributes is like References. It also returns the attributes of composite types and row types that the stored trees use.
+func ReferencesAndAttributes(d Descriptor) (ids []ID, used []ast.Attribute) {
+	ids = references(d, func(stored string) { used = append(used, ast.Attributes(stored)...) })
+	return ids, used
+}
+
+func references(part any, onTree func(stored string)) (ids []ID) {
+	r := renumbering{onTree: onTree, replace: func(id ID) (ID, bool) {
 		if id != 0 {
 			ids = append(ids, id)
 		}
@@ -57,16 +65,6 @@ func References(part any) (ids []ID) {
 	}}
 	r.walk(reflect.ValueOf(part))
 	return ids
-}
-
-// Attributes returns the attributes of composite types and row types that the stored trees of a descriptor use.
-func Attributes(d Descriptor) (used []ast.Attribute) {
-	r := renumbering{
-		replace: func(ID) (ID, bool) { return 0, false },
-		onTree:  func(stored string) { used = append(used, ast.Attributes(stored)...) },
-	}
-	r.walk(reflect.ValueOf(d))
-	return used
 }
 
 // renumbering visits the IDs in a descriptor. It writes only to the fields in which it replaces an ID.

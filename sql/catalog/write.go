@@ -425,7 +425,7 @@ func (c *Collection) putNames(ctx context.Context, old, now Descriptor, private 
 
 // RolledBackTo updates the Collection after ROLLBACK TO SAVEPOINT. It reads all changed descriptors again. It keeps those that do not
 // differ, because plans are valid only for these. A function may catch an error while its caller is planned.
-// If a read fails, the Collection is unchanged, so the caller can try again.
+// If a read fails, the changed descriptors stay as they are, so the caller can try again.
 func (c *Collection) RolledBackTo(ctx context.Context) error {
 	for id := range c.shared {
 		c.shared[id] = false

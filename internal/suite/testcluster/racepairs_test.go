@@ -79,6 +79,12 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"DROP FUNCTION fn", "CREATE STATISTICS st ON fn(v), id FROM u"},
 			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE VIEW fresh3 AS SELECT (c).y FROM typed"},
 			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE FUNCTION fn2(pair) RETURNS int RETURN $1.y"},
+			{"ALTER TYPE core ALTER ATTRIBUTE x TYPE bigint", "ALTER TABLE u ADD n core NOT NULL DEFAULT '(1,2)'"},
+			{"ALTER TYPE core ALTER ATTRIBUTE x TYPE bigint", "ALTER TABLE u ALTER v TYPE core USING '(1,2)'"},
+			{"ALTER TYPE core ALTER ATTRIBUTE x TYPE text", `CREATE TABLE fresh AS SELECT '("(1,2)")'::hull AS h`},
+			{"ALTER TYPE core ALTER ATTRIBUTE x TYPE text", "ALTER TYPE pair ADD ATTRIBUTE h hull CASCADE"},
+			{"ALTER TYPE core DROP ATTRIBUTE y", "CREATE TABLE fresh (h hull PRIMARY KEY)"},
+			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE INDEX ON typed (c)"},
 			{"ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE", "CREATE VIEW fresh3 AS SELECT id, v FROM t GROUP BY id"},
 			{"CREATE TABLE fresh3 (); DROP TABLE fresh3; DROP TYPE mood CASCADE", "CREATE VIEW fresh3 AS SELECT NULL::mood AS m"},
 			{"DROP TABLE u; CREATE TABLE u ()", "GRANT SELECT ON u TO idle"},
@@ -175,7 +181,7 @@ type racePool struct {
 }
 
 var (
-	raceObject  = regexp.MustCompile(`\b(t|u|ref|p|p1|base|heir|typed|w|mv|sq|tx|ux|mood|dom|pair|fn|tf|coll|citext|dict|conf|other|bob|crew|idle|fresh\d?)\b`)
+	raceObject  = regexp.MustCompile(`\b(t|u|ref|p|p1|base|heir|typed|w|mv|sq|tx|ux|mood|dom|pair|core|hull|fn|tf|coll|citext|dict|conf|other|bob|crew|idle|fresh\d?)\b`)
 	alternative = regexp.MustCompile(`\{([^=}][^}]*)\}`)
 )
 

@@ -38,30 +38,76 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 	return deps
 }
 
+// use is one dependency of a descriptor.
+type use struct {
+	id     catalog.ID
+	column catalog.AttNum // 0 for the whole object
+	// inKey distinguishes an attribute in the key of an index or a partitioning. Unlike other stored attributes, it cannot be dropped.
+	inKey bool
+}
+
+// storedAttributes returns the attributes of the composite types whose values a table or a type can store, at any depth. The encoding of
+// these values depends on each attribute, although no field of the descriptor names it.
+func storedAttributes(d catalog.Descriptor) (uses []use) {
+	add := func(stored *types.T, inKey bool) {
+		stored.ContainsFunc(func(t *types.T) bool {
+			for _, f := range t.Fields {
+				if t.Domain == nil { // the base type follows
+					uses = append(uses, use{catalog.ID(t.OID), catalog.AttNum(f.Num), inKey})
+				}
+			}
+			return false
+		})
+	}
+	for _, c := range columnsOf(d) {
+		if !c.Dropped {
+			add(c.Type, false)
+		}
+	}
+	t, ok := d.(*catalog.Table)
+	if !ok {
+		return uses
+	}
+	addKeys := func(keys []catalog.IndexColumn) {
+		for _, k := range keys {
+			if c := t.Column(k.Num); c != nil {
+				add(c.Type, true)
+			} else if k.Type != nil {
+				add(k.Type, true)
+			}
+		}
+	}
+	for ix := range t.AllIndexes {
+		addKeys(ix.Columns)
+	}
+	if t.Partitioning != nil {
+		addKeys(t.Partitioning.Keys)
+	}
+	return uses
+}
+
 // newDependencies returns the objects and columns that the new version of a descriptor uses, and the old version does not. was is nil for a
 // new object. The IDs may also be those of parts, such as an index or a row type, or of the objects of an extension.
 func newDependencies(was, is catalog.Descriptor) (deps []catalog.Dependency) {
-	type use struct {
-		id     catalog.ID
-		column catalog.AttNum // 0 for the whole object
-	}
-	usesOf := func(d catalog.Descriptor) (uses []use) {
-		for _, id := range catalog.References(d) {
-			uses = append(uses, use{id, 0})
+	usesOf := func(d catalog.Descriptor) []use {
+		uses := storedAttributes(d)
+		ids, attributes := catalog.ReferencesAndAttributes(d)
+		for _, id := range ids {
+			uses = append(uses, use{id: id})
 		}
 		for _, dep := range AllDependencies(d) {
 			for _, num := range dep.Columns {
-				uses = append(uses, use{dep.ID, num})
+				uses = append(uses, use{id: dep.ID, column: num})
 			}
 		}
-		for _, a := range catalog.Attributes(d) {
-			uses = append(uses, use{catalog.ID(a.Type), catalog.AttNum(a.Num)})
+		for _, a := range attributes {
+			uses = append(uses, use{id: catalog.ID(a.Type), column: catalog.AttNum(a.Num)})
 		}
 		return uses
 	}
 	known := map[use]bool{}
 	for id := range catalog.IDs(is) {
-		known[use{id, 0}] = true
+		known[use{id: id}] = true
 	}
 	if was != nil {
 		for _, u := range usesOf(was) {
@@ -213,14 +259,14 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.Descrip
 	if err := x.Node.Config.Source.RefreshIfBehind(x.Ctx); err != nil {
 		return false, err
 	}
+	present := x.Node.Config.Source.Snapshot()
 	var ids []catalog.ID
 	for _, d := range reduced {
-		ids = slices.AppendSeq(ids, catalog.IDs(d))
+		ids = slices.AppendSeq(append(ids, catalog.Holders(present, d.Head().ID)...), catalog.IDs(d))
 		if e, ok := d.(*catalog.Extension); ok { // the IDs of its objects are the same in all databases, and are not its parts
 			ids = append(ids, e.Database)
 		}
 	}
-	present := x.Node.Config.Source.Snapshot()
 	for d := range catalog.Referring[catalog.Descriptor](present, ids...) {
 		h := d.Head()
 		old := start.ByID(h.ID)

@@ -7,6 +7,7 @@ SET LOCAL ROLE eve;
 CREATE TYPE mood AS ENUM ('sad', 'glad');
 CREATE DOMAIN dom AS int CHECK (VALUE > 0);
 CREATE TYPE pair AS (x int, y int);
+CREATE TYPE core AS (x int, y int); CREATE TYPE hull AS (c core);
 CREATE SEQUENCE sq;
 CREATE FUNCTION fn(int) RETURNS int IMMUTABLE RETURN $1 + 1;
 CREATE FUNCTION tf() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN new; END';
