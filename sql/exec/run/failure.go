@@ -47,10 +47,16 @@ func filterEachRow(ec *expr.EvalContext, cond expr.Expr, b *types.Batch) (err er
 		}
 		kept = append(kept, one.Sel...)
 	}
-	if b.Sel = kept; err != nil && !sqlstate.CodeOf(err).DependsOnRows() {
+	if b.Sel = kept; err != nil && !concernsOneRow(sqlstate.CodeOf(err)) {
 		b.Sel = kept[:0]
 	}
 	return err
+}
+
+// concernsOneRow reports whether a statement can go on after a call has failed with code and has been undone. A function can fail with any
+// code. The exceptions are the classes of connections, conflicts, resources, locks, cancellations and internal errors.
+func concernsOneRow(code sqlstate.Code) bool {
+	return !slices.Contains([]sqlstate.Code{"08", "40", "53", "55", "57", "58", "XX"}, code[:min(len(code), 2)])
 }
 
 // Prefetcher reads in advance what a condition will need for the rows of a batch.
