@@ -6,6 +6,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/memory"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -529,7 +530,8 @@ func (a *aggOp) distinct(g *aggregator, in *types.Batch, groups []uint32) ([]uin
 	}
 	defer run.ReturnAll(a.r.Eval, vecs[1:], owned)
 	g.hashes = run.HashVecs(vecs, in, g.hashes)
-	if g.full = g.full || g.seen.Store.Held > a.r.WorkMemBytes(); !g.full {
+	// The table keeps its memory until the aggregate ends. So it stops early if memory is scarce, and leaves room for statements that begin later.
+	if g.full = g.full || g.seen.Store.Held > min(a.r.WorkMemBytes(), max(a.r.Mem.Available()/8, memory.SmallShareBytes/8)); !g.full {
 		return g.seen.AddNew(g.hashes, vecs, in)
 	}
 	if g.rows == nil {

@@ -41,13 +41,13 @@
 //
 // Memory that grows with the data is accounted for in the query's memory.Account. Operators that exceed work_mem use temporary files:
 //
-//   - Sorts write sorted runs.
+//   - Sorts write sorted runs. So do aggregates with DISTINCT or ORDER BY.
 //   - Hash joins, hashed aggregation, DISTINCT and set operations partition their input into files by hash (spill*.go).
 //   - Stored results that are read in order or repeatedly are written in chunks (run/paging.go). Examples are WITH queries, window
 //     partitions, inner sides of nested loops, large groups of merge joins, and subqueries. The input of a statement that writes is
 //     stored in the same way, and so are the wide rows that a look-up join finds. Chunks and batches of wide rows are short.
 //
-// Some things always stay in memory: the input of aggregates with DISTINCT or ORDER BY within one group, the keys of a hash table,
+// Some things always stay in memory: the state of an aggregate such as string_agg, the keys of a hash table,
 // the result of a sort with a limit, and the narrow rows that a look-up join finds for one batch. If they exceed the limit of the
 // query or the node, the statement fails with 53200. Results of correlated queries are cached up to work_mem (memoize.go). A scan or
 // a filter that runs for many outer rows hashes its input, if that fits in work_mem (scan/rescan.go).

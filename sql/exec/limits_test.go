@@ -33,6 +33,24 @@ func TestSpill(t *testing.T) {
 	}
 }
 
+// TestSpillWithFewFiles writes more sorted runs than the node may open files. The equal arguments of an aggregate must keep their order.
+func TestSpillWithFewFiles(t *testing.T) {
+	db := newTestDB()
+	const rows = "(select i, i % 7 k, i * 7919 % 50000 v from generate_series(1, 110000) i) r"
+	for _, q := range []string{
+		"select md5(string_agg(i::text, ',')) from (select * from " + rows + " order by k, i desc offset 0) s",
+		"select count(distinct v), percentile_cont(0.4) within group (order by i) from " + rows,
+		"select k, md5(string_agg(v::text, ',' order by v / 100)) from " + rows + " group by k order by k",
+	} {
+		db.work, db.temp = 0, run.NewTempSpace("", 64<<20, 90)
+		want := db.must(t, q)
+		db.work = 1 << 10
+		if got := db.must(t, q); got != want || db.temp.Used() != 0 {
+			t.Errorf("%s: with files %s, without %s; %d bytes are still counted", q, got, want, db.temp.Used())
+		}
+	}
+}
+
 // TestSpillResults runs queries whose operators store many times work_mem. The memory limit is too low to keep the rows in
 // memory. The results must equal those computed in memory.
 func TestSpillResults(t *testing.T) {

@@ -1,6 +1,8 @@
 package exec
 
 import (
+	"cmp"
+
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
@@ -38,6 +40,43 @@ func newRunMerger(r *run.State, runs []*spillRun, ts []*types.T, keys []plan.POr
 	}
 	m.start()
 	return m, nil
+}
+
+// mergeOrder is the number of runs that limitRuns merges at once. Each run has a file and a buffer, which no account counts. A smaller
+// number would copy the rows of large sorts more often.
+const mergeOrder = 32
+
+// limitRuns follows the addition of a sorted run. Without it, a large sort with little memory would open thousands of files. It merges the
+// last mergeOrder runs if they have passed equally many merges. So the number of runs grows with the logarithm of the input, and equal rows
+// keep their order. The caller must close the result, even after an error.
+func limitRuns(r *run.State, runs []*spillRun, ts []*types.T, keys []plan.POrder) ([]*spillRun, error) {
+	first := len(runs) - mergeOrder
+	if first < 0 || runs[first].merges != runs[len(runs)-1].merges {
+		return runs, nil
+	}
+	merged, err := newSpillRun(r, partBufferBytes)
+	if err != nil {
+		return runs, err
+	}
+	merged.merges = runs[first].merges + 1
+	m, err := newRunMerger(r, runs[first:], ts, keys)
+	for err == nil {
+		var b *types.Batch
+		if b, err = m.next(); b == nil {
+			break
+		}
+		for i := 0; i < b.N && err == nil; i++ {
+			err = merged.write(b.Cols, i)
+		}
+		err = cmp.Or(err, r.Canceled())
+	}
+	for _, file := range runs[first:] {
+		file.close()
+	}
+	if runs = append(runs[:first], merged); err != nil {
+		return runs, err
+	}
+	return limitRuns(r, runs, ts, keys)
 }
 
 // add adds an input, unless it has no rows. After the last one, the caller must call start.

@@ -90,7 +90,8 @@ func (a *aggOp) writeRun(g *aggregator, rows []uint32) error {
 			return err
 		}
 	}
-	return a.r.Canceled()
+	g.runs, err = limitRuns(a.r, g.runs, g.rows.Types, g.order())
+	return cmp.Or(err, a.r.Canceled())
 }
 
 func (g *aggregator) closeRuns() {

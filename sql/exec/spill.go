@@ -29,6 +29,8 @@ type spillRun struct {
 	w    *bufio.Writer
 	rd   *bufio.Reader
 	buf  []byte
+	// merges is the number of merges that the rows of a sorted run have passed (limitRuns).
+	merges int
 }
 
 const (
@@ -77,7 +79,8 @@ func (s *sortOp) spill() error {
 	}
 	s.store.Reset()
 	s.order = s.order[:0]
-	return nil
+	s.runs, err = limitRuns(s.r, s.runs, s.store.Types, s.n.Keys)
+	return err
 }
 
 func appendSpilled(buf []byte, v *types.Vec, i int) []byte {

@@ -14,8 +14,9 @@ const (
 	// statement has its own account. Later ones grow with the use.
 	firstBlockBytes = 16 << 10
 	blockBytesMax   = 256 << 10
-	// spareBytes is the unused memory that an account keeps when it returns memory to the pool.
-	spareBytes = 16 * blockBytesMax
+	// spareBytes is the unused memory that an account keeps when it returns memory to the pool. It is small, because an operator
+	// that spills must leave its memory to other statements.
+	spareBytes = blockBytesMax
 )
 
 // NewAccount returns an empty account. The caller must close it.
@@ -82,13 +83,15 @@ func (a *Account) Close() {
 	a.used, a.got, a.peak = 0, 0, 0
 }
 
-// Available returns approximately how many more bytes Grow accepts.
+// Available returns how many more bytes the owner may plan to use. Many owners can get the same answer at once, and each notices
+// the end of the memory only after its next batch. So Grow accepts more: the answer leaves 1/reservePart of the node's pool for these batches.
 func (a *Account) Available() int64 {
-	room, _ := a.pool.quota.room(false)
+	q := &a.pool.quota
+	room, _ := q.room(false, q.Limit()/reservePart)
 	if a.limit > 0 {
 		room = min(room, a.limit-a.used)
 	}
-	return room
+	return max(room, 0)
 }
 
 // Pool returns the pool of the account.

@@ -132,7 +132,7 @@ func TestTree(t *testing.T) {
 		{"the next one gets half of the rest", second.Grow, 14 * mB, false, 42 * mB},
 		{"their role has reached three quarters", open(1).Grow, 2 * mB, true, 42 * mB},
 		{"another role still has room", other.Grow, 7 * mB, false, 49 * mB},
-		{"an account keeps 4 MiB to spare", first.Grow, -28 * mB, false, 25 * mB},
+		{"an account keeps one block to spare", first.Grow, -28 * mB, false, 21*mB + 256*kB},
 		{"until it is reset", first.Reset, 0, false, 21 * mB},
 	} {
 		require.Equal(t, step.refused, step.do(step.bytes) != nil, step.what)
@@ -157,4 +157,19 @@ func TestLimit(t *testing.T) {
 	require.Error(t, b.Grow(1), "the limit of the role")
 	require.NoError(t, session(1).Grow(mb/2), "small statements still run")
 	require.NoError(t, session(2).Grow(6*mb))
+}
+
+// TestAvailableLeavesRoom lets the sessions of a role take all that they may plan to use, one after the other. Each must then still get
+// the block for one more batch, because it spills only after this batch.
+func TestAvailableLeavesRoom(t *testing.T) {
+	role := memory.NewPool(120 << 20).RoleShare()
+	var accounts []*memory.Account
+	for range 20 {
+		a := role.SessionShare().NewAccount()
+		require.NoError(t, a.Grow(a.Available()))
+		accounts = append(accounts, a)
+	}
+	for _, a := range accounts {
+		require.NoError(t, a.Grow(256<<10))
+	}
 }

@@ -48,7 +48,7 @@ func (q *Quota) Take(n int64) (limit int64, ok bool) {
 	for s := q; s.parent != nil; s = s.parent {
 		small = small || s.used.Load()+n <= smallMax
 	}
-	if room, limit := q.room(small); n > room {
+	if room, limit := q.room(small, 0); n > room {
 		return limit, false
 	}
 	for s := q; s != nil; s = s.parent {
@@ -62,14 +62,14 @@ func (q *Quota) Take(n int64) (limit int64, ok bool) {
 }
 
 // room returns how many units q can take, and the limit that applies. If small is set, only the node's limit applies. Concurrent
-// calls of Take may together exceed the limit of a share, but never the node's limit.
-func (q *Quota) room(small bool) (room, limit int64) {
+// calls of Take may together exceed the limit of a share, but never the node's limit. margin units of the node count as taken.
+func (q *Quota) room(small bool, margin int64) (room, limit int64) {
 	node := q.node()
 	limit = node.limit
 	if q != node && node.smallMax > 0 && !small {
 		limit -= limit / reservePart
 	}
-	free := limit - node.used.Load()
+	free := limit - node.used.Load() - margin
 	room = free
 	for s := q; s.parent != nil && !small; s = s.parent {
 		own := s.used.Load()

@@ -70,13 +70,13 @@ func InternalError(format string, args ...any) error {
 }
 
 // WorkMemBytes returns how much memory an operator may use before it spills. This is work_mem, or less if the session's share of
-// the memory is too small.
+// the memory is too small. The minimum lets two operators and their next batches stay within a small share, which may always grow.
 func (r *State) WorkMemBytes() int64 {
 	limit := int64(workMem)
 	if r.WorkMem > 0 {
 		limit = r.WorkMem
 	}
-	return min(limit, max(r.Mem.Available()/2, memory.SmallShareBytes/2))
+	return min(limit, max(r.Mem.Available()/2, memory.SmallShareBytes/4))
 }
 
 // OnlyReads reports whether the statement neither writes nor uses the session.
