@@ -151,9 +151,10 @@ func newRangeReclaim(a *adminFlags) *cobra.Command {
 This gives up history for good. In each range that has at least 1 MB to free,
 AS OF SYSTEM TIME and UNDROP then reach back only as far as --keep, for all its
 tables. Schedules of backups first copy what they lack, so their backups stay
-complete. Versions that open transactions, unfinished backups, change feeds, slots,
-a standby or branches still need are kept. If nothing is freed for this reason, the
-command fails.`,
+complete. After manual backups, the next one may have to be a full one.
+
+Versions that open transactions, unfinished backups, change feeds, slots, a standby
+or branches still need are kept. If nothing is freed for this reason, the command fails.`,
 		Example: "  spanlite range reclaim --keep=10m  # destroys the history before the last ten minutes\n" +
 			"  spanlite range reclaim --keep=0s   # destroys the history up to now",
 		Args: cobra.NoArgs,
