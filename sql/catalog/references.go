@@ -146,7 +146,7 @@ func TablesHolding(c *Collection, oid types.OID) []*Table {
 	return tables
 }
 
-// Holders returns the descriptors that may contain a type of the descriptor owner, also inside of other types.
+// Holders returns owner and the descriptors that may contain one of its types, at any depth.
 func Holders(in Searchable, owner ID) []ID {
 	return reachable(owner, func(list []ID, id ID) []ID {
 		for d := range Referring[Descriptor](in, typeIDs(in.anywhere(id))...) {

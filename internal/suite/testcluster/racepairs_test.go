@@ -84,6 +84,7 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"ALTER TYPE core ALTER ATTRIBUTE x TYPE text", `CREATE TABLE fresh AS SELECT '("(1,2)")'::hull AS h`},
 			{"ALTER TYPE core ALTER ATTRIBUTE x TYPE text", "ALTER TYPE pair ADD ATTRIBUTE h hull CASCADE"},
 			{"ALTER TYPE core DROP ATTRIBUTE y", "CREATE TABLE fresh (h hull PRIMARY KEY)"},
+			{"ALTER TYPE core ADD ATTRIBUTE z json", "CREATE TABLE fresh (c core PRIMARY KEY)"},
 			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE INDEX ON typed (c)"},
 			{"ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE", "CREATE VIEW fresh3 AS SELECT id, v FROM t GROUP BY id"},
 			{"CREATE TABLE fresh3 (); DROP TABLE fresh3; DROP TYPE mood CASCADE", "CREATE VIEW fresh3 AS SELECT NULL::mood AS m"},
@@ -100,6 +101,30 @@ func TestPastSchemaRaces(t *testing.T) {
 			}
 		}
 	})
+}
+
+// TestKeysBesideAlterType lets a statement that builds keys of a composite type wait for a change of this type. The keys must have its new
+// encoding, or a duplicate would not find them.
+func TestKeysBesideAlterType(t *testing.T) {
+	for _, tc := range []struct{ change, build, duplicate string }{
+		{"DROP ATTRIBUTE y", "ALTER TABLE t ALTER v TYPE core USING make(v)", "INSERT INTO t VALUES (make('a'))"},
+		{"DROP ATTRIBUTE y", "CREATE UNIQUE INDEX ON t (make(left(v, 1)))", "INSERT INTO t VALUES ('ab')"},
+		{"ALTER ATTRIBUTE z TYPE text COLLATE ci", "CREATE TABLE n (c core PRIMARY KEY)", "INSERT INTO n VALUES (make('a')), (make('A'))"},
+	} {
+		Simulate(t, func(t *testing.T) {
+			c := cluster.Start(t, cluster.Options{})
+			a, b := connect(t, c, 1), connect(t, c, 2)
+			exec(t, a, `CREATE TYPE core AS (x int, y int, z text); CREATE TABLE t (v text PRIMARY KEY); INSERT INTO t VALUES ('a');
+				CREATE COLLATION ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false);
+				CREATE FUNCTION make(z text) RETURNS core IMMUTABLE LANGUAGE plpgsql AS 'DECLARE r core; BEGIN r.x = 1; r.z = z; RETURN r; END'`)
+			exec(t, a, "BEGIN; ALTER TYPE core "+tc.change)
+			built := blocked(t, b, tc.build)
+			exec(t, a, "COMMIT")
+			require.Regexp(t, "^(ALTER|CREATE) ", built())
+			_, err := b.Exec(t.Context(), tc.duplicate)
+			require.Equal(t, "23505", SQLState(err), tc.build)
+		})
+	}
 }
 
 // TestHarmlessSchemaRaces runs pairs of blocks that use the same object without a conflict. Both must commit.

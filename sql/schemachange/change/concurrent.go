@@ -3,6 +3,7 @@ package change
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -19,6 +20,7 @@ import (
 // A statement that fails a check starts over, or fails with 40001 if its transaction cannot.
 //
 // Each ID in a descriptor counts as a dependency here, whichever field has it. So a new kind of reference needs no code in this file.
+// A composite type inside of another type has no such ID, so storedRows lists these types.
 
 // AllDependencies returns the dependencies of an object and of all its parts.
 func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
@@ -42,19 +44,20 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 type use struct {
 	id     catalog.ID
 	column catalog.AttNum // 0 for the whole object
-	// inKey distinguishes an attribute in the key of an index or a partitioning. Unlike other stored attributes, it cannot be dropped.
+	// inKey makes a new key on an existing column count as a new dependency. A key forbids DROP ATTRIBUTE, which a plain column allows.
 	inKey bool
 }
 
-// storedAttributes returns the attributes of the composite types whose values a table or a type can store, at any depth. The encoding of
-// these values depends on each attribute, although no field of the descriptor names it.
-func storedAttributes(d catalog.Descriptor) (uses []use) {
+// allAttributes is the column of a dependency that needs a composite type exactly as it is. Even a new attribute can change the encoding of a
+// key, for example by its collation.
+const allAttributes catalog.AttNum = math.MinInt16
+
+// storedRows returns the composite types whose values a table or a type can store, at any depth.
+func storedRows(d catalog.Descriptor) (uses []use) {
 	add := func(stored *types.T, inKey bool) {
 		stored.ContainsFunc(func(t *types.T) bool {
-			for _, f := range t.Fields {
-				if t.Domain == nil { // the base type follows
-					uses = append(uses, use{catalog.ID(t.OID), catalog.AttNum(f.Num), inKey})
-				}
+			if t.Kind == 'c' {
+				uses = append(uses, use{catalog.ID(t.OID), allAttributes, inKey})
 			}
 			return false
 		})
@@ -90,7 +93,7 @@ func storedAttributes(d catalog.Descriptor) (uses []use) {
 // new object. The IDs may also be those of parts, such as an index or a row type, or of the objects of an extension.
 func newDependencies(was, is catalog.Descriptor) (deps []catalog.Dependency) {
 	usesOf := func(d catalog.Descriptor) []use {
-		uses := storedAttributes(d)
+		uses := storedRows(d)
 		ids, attributes := catalog.ReferencesAndAttributes(d)
 		for _, id := range ids {
 			uses = append(uses, use{id: id})
@@ -212,10 +215,18 @@ func columnsOf(d catalog.Descriptor) []catalog.Column {
 	return nil
 }
 
-// removesParts reports whether a change drops an object, an index or a column, or changes the type of a column.
+// removesParts reports whether a change drops an object, an index or a column, or changes the type of a column or a composite type.
 func removesParts(was, is catalog.Descriptor) bool {
 	all := catalog.Dependency{Columns: lists.Map(columnsOf(was), func(c catalog.Column) catalog.AttNum { return c.Num })}
-	return !satisfies(is, was, all) || len(droppedIndexes(was, is)) > 0
+	if _, isType := was.(*catalog.Type); isType {
+		all.Columns = append(all.Columns, allAttributes)
+	}
+	return len(droppedIndexes(was, is)) > 0 || !satisfies(is, was, all)
+}
+
+// sameAttribute reports whether two versions of a column have the same encoding.
+func sameAttribute(a, b catalog.Column) bool {
+	return a.Num == b.Num && a.Dropped == b.Dropped && (a.Dropped || a.Type.OID == b.Type.OID && a.Type.Typmod == b.Type.Typmod && a.Collation == b.Collation)
 }
 
 // droppedIndexes returns the indexes that a change of a table removes.
@@ -295,14 +306,15 @@ func satisfies(is, was catalog.Descriptor, dep catalog.Dependency) bool {
 	if is == nil || slices.ContainsFunc(droppedIndexes(was, is), needs) {
 		return false
 	}
-	now := map[catalog.AttNum]*types.T{}
+	if slices.Contains(dep.Columns, allAttributes) {
+		return slices.EqualFunc(columnsOf(was), columnsOf(is), sameAttribute)
+	}
+	now := map[catalog.AttNum]catalog.Column{}
 	for _, c := range columnsOf(is) {
-		if !c.Dropped {
-			now[c.Num] = c.Type
-		}
+		now[c.Num] = c
 	}
 	for _, old := range columnsOf(was) {
-		if t := now[old.Num]; !old.Dropped && (t == nil || t.OID != old.Type.OID || t.Typmod != old.Type.Typmod) && slices.Contains(dep.Columns, old.Num) {
+		if !old.Dropped && !sameAttribute(old, now[old.Num]) && slices.Contains(dep.Columns, old.Num) {
 			return false
 		}
 	}
