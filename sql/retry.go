@@ -124,7 +124,7 @@ func (r *retrier) attempt(run func(restarted bool) error, restarted, nested bool
 // noteCalls follows a message other than Execute. Such a message can call a user's function, for example to check a literal against its
 // domain. A repetition runs only the Execute messages, so it would lose the work of the function. before is Txn.Calls before the message.
 //
-// A first statement may still restart if nothing was written, because the restart checks its parameters again (checkDomainsAgain).
+// After Bind, a first statement may still restart if nothing was written, because the restart checks its parameters again (checkDomainsAgain).
 func (r *retrier) noteCalls(before uint64) {
 	if t := &r.state.Txn; t.Calls != before {
 		r.pipeline.reset()

@@ -457,7 +457,7 @@ func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
 // failed converts an error to its final form. It also changes the state of the transaction: an implicit transaction ends, and a
 // transaction block is marked as failed.
 func (s *Session) failed(err error, text string) error {
-	s.state.Ctx.CheckDeadline()
+	s.state.Ctx.CancelIfExpired()
 	// Do not report a timeout if the commit may have succeeded, because the client would assume that the commit has failed.
 	// A conflict would have been retried, or is the result of an interrupted commit. So the interruption is the real cause.
 	if cause := s.state.Ctx.Cause(); cause != nil && !kv.IsAmbiguous(err) && (isContextError(err) || txn.Retryable(err)) {

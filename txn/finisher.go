@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -81,6 +82,8 @@ type cleanup struct {
 	// known to have rolled back.
 	unlock []keys.Span
 	undone bool
+	// downgrade is the argument of a Txn.Downgrade that has failed.
+	downgrade map[string]uint32
 	// untold lists the spans of the intents whose leaseholders have not been told yet that the transaction has committed.
 	untold []keys.Span
 }
@@ -371,6 +374,11 @@ func (db *DB) complete(ctx context.Context, c *cleanup) {
 			db.cfg.Logger.Debug("release of locks", "txn", c.meta.ID.Short(), "error", err)
 		}
 	}
+	if len(c.downgrade) > 0 {
+		if err := db.downgrade(ctx, &c.meta, c.downgrade); err != nil {
+			db.cfg.Logger.Debug("downgrade of locks", "txn", c.meta.ID.Short(), "error", err)
+		}
+	}
 	db.tellCommitted(ctx, []cleanup{*c})
 	if err := db.conclude(ctx, c); err != nil {
 		db.metrics.ResolveErrors.Add(1)
@@ -506,6 +514,15 @@ func (db *DB) unlock(ctx context.Context, meta *kv.TxnMeta, spans []keys.Span, u
 		ops[i] = kv.Op{Kind: kv.OpUnlock, Key: s.Start, EndKey: s.End, Commit: !undone}
 	}
 	b := kv.Batch{Txn: meta, GatewayNode: db.cfg.Node, Ops: ops}
+	return db.cfg.Sender.Send(ctx, &b)
+}
+
+// downgrade sends the request of Txn.Downgrade.
+func (db *DB) downgrade(ctx context.Context, meta *kv.TxnMeta, keep map[string]uint32) error {
+	b := kv.Batch{Txn: meta, GatewayNode: db.cfg.Node}
+	for _, key := range slices.Sorted(maps.Keys(keep)) {
+		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpUnlock, Key: keys.Key(key), UnlockFrom: keep[key] + 1, Commit: true})
+	}
 	return db.cfg.Sender.Send(ctx, &b)
 }
 

@@ -113,9 +113,8 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 // Unlock releases locks before the end of the transaction, which must not have written the keys. If a leaseholder does not
 // answer, Unlock returns an error, and the locks are released in the background. The transaction must then not lock these keys
 // again. The leaseholders remember the locks like those of a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory).
-//
-// If keep is not 0, a key keeps the weaker lock that it had at this sequence number. After an error, it may then keep the stronger one too.
-func (t *Txn) Unlock(ctx context.Context, ks []keys.Key, keep uint32) error {
+// Like RollbackTo, Unlock continues briefly after ctx has ended.
+func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
@@ -126,22 +125,32 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key, keep uint32) error {
 		spans[i].Start = key
 	}
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
-		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] && (keep == 0 || l.Seq > keep) })
+		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] })
 	})
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
-	if keep != 0 {
-		b := t.extraBatch(len(ks))
-		for i, key := range ks {
-			b.Ops[i] = kv.Op{Kind: kv.OpUnlock, Key: key, UnlockFrom: keep + 1, Commit: true}
-		}
-		return t.db.cfg.Sender.Send(ctx, b)
-	}
 	err := t.db.unlock(ctx, &t.meta, spans, false)
 	if err != nil {
 		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans})
 	}
 	return err
+}
+
+// Downgrade is like Unlock, but each key keeps the weaker lock that it had at the sequence number in keep. If a leaseholder does not answer,
+// the background workers repeat the request. This cannot release a later lock, because the leaseholder ignores a request that a later one
+// has overtaken (locktable.Table.ReleaseSince). In that case, the key keeps the stronger lock.
+func (t *Txn) Downgrade(ctx context.Context, keep map[string]uint32) {
+	if t.status != statusOpen || len(keep) == 0 {
+		return
+	}
+	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
+		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { seq, ok := keep[string(l.Key)]; return ok && l.Seq > seq })
+	})
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
+	if t.db.downgrade(ctx, &t.meta, keep) != nil {
+		t.db.submit(cleanup{meta: detachedMeta(&t.meta), downgrade: keep})
+	}
 }
 
 // UnlockSince releases all locks taken after the sequence number seq. The transaction must have no writes after seq.

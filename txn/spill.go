@@ -294,14 +294,18 @@ type heartbeat struct {
 	confirmed atomic.Uint64
 }
 
+// sendFunc sends a heartbeat. A statement uses DB.sendBatch, because it must not report an unknown outcome. The background goroutine uses
+// the plain sender: it ignores such errors, and continues during the commit.
+type sendFunc func(context.Context, *kv.Batch) error
+
 // send sends one heartbeat, and notes its success. Only the first heartbeat may create the record.
-func (h *heartbeat) send(ctx context.Context, db *DB, first bool) error {
+func (h *heartbeat) send(ctx context.Context, db *DB, via sendFunc, first bool) error {
 	meta, now := h.meta, db.cfg.Clock.Now()
 	var sent hlc.Timestamp
 	if first {
 		sent = now
 	}
-	err := db.beat(ctx, &meta, sent)
+	err := db.beat(ctx, via, &meta, sent)
 	if err == nil {
 		h.confirmed.Store(uint64(now))
 	}
@@ -327,7 +331,7 @@ func (h *heartbeat) confirm(ctx context.Context, db *DB) error {
 	if !h.overdue(db) {
 		return nil
 	}
-	return h.send(ctx, db, false)
+	return h.send(ctx, db, db.sendBatch, false)
 }
 
 // firstBeatTries limits the attempts to send the first heartbeat, which creates the transaction record.
@@ -342,7 +346,7 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 	h.meta.Anchor = keys.Clone(t.meta.Anchor)
 	h.meta.IgnoredSeqs = nil
 	for try := 1; ; try++ {
-		err := h.send(ctx, t.db, true)
+		err := h.send(ctx, t.db, t.db.sendBatch, true)
 		if err == nil {
 			break
 		}
@@ -366,7 +370,7 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 				return
 			case <-ticker.C:
 			}
-			if err := h.send(hctx, db, false); err != nil {
+			if err := h.send(hctx, db, db.cfg.Sender.Send, false); err != nil {
 				// The transaction was aborted, so heartbeats are useless. The next request or the commit will find out.
 				if _, aborted := asAborted(err); aborted {
 					return
@@ -379,12 +383,12 @@ func (t *Txn) startHeartbeat(ctx context.Context) error {
 
 // beat sends one heartbeat to the transaction record. The first heartbeat creates the record, and must pass the present time as its send
 // time. Later heartbeats pass 0.
-func (db *DB) beat(ctx context.Context, meta *kv.TxnMeta, sent hlc.Timestamp) error {
+func (db *DB) beat(ctx context.Context, via sendFunc, meta *kv.TxnMeta, sent hlc.Timestamp) error {
 	b := kv.Batch{
 		Txn: meta, GatewayNode: db.cfg.Node,
 		Ops: []kv.Op{{Kind: kv.OpHeartbeatTxn, Key: meta.Anchor, TS: sent}},
 	}
-	if err := db.sendBatch(ctx, &b); err != nil {
+	if err := via(ctx, &b); err != nil {
 		return err
 	}
 	if b.Ops[0].TxnStatus == kv.TxnAborted {

@@ -362,8 +362,9 @@ func (l savepointList) before(seq uint32) uint32 {
 
 // RollbackTo undoes the writes and releases the locks since the savepoint. The savepoint stays.
 //
-// After ctx has ended, RollbackTo continues for concludeWait. If that is too short, it returns an error. The writes are then already ignored,
-// but their locks stay until the next RollbackTo or the end of the transaction. Even after an error, later savepoints are invalid.
+// After ctx has ended, RollbackTo continues for concludeWait, and a proposal at this node can take one more second. If that is too short,
+// RollbackTo returns an error. The writes are then already ignored, and later savepoints are invalid. The locks stay until the next RollbackTo
+// or the end of the transaction.
 func (t *Txn) RollbackTo(ctx context.Context, s Savepoint) error {
 	if t.status != statusOpen {
 		return ErrFinished

@@ -500,7 +500,7 @@ func (c *Cursor) resolve(w *storage.Batch, i *Intent, size int, r *Resolution, d
 	}
 	r.Later = r.Later || i.Txn.WriteTS < r.Txn.WriteTS
 	switch {
-	case r.Status == kv.TxnCommitted && i.Txn.Epoch == r.Txn.Epoch:
+	case r.Status == kv.TxnCommitted:
 		if cur := i.Current(r.Txn); cur != nil {
 			putResolved(w, i, cur, r.Txn.WriteTS, d)
 		}

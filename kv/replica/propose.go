@@ -37,7 +37,7 @@ func (l lostCommand) release(r *Replica) {
 const cancelGrace = time.Second
 
 // propose proposes the request's writes to Raft, and waits until this replica has applied them. A proposed command cannot be cancelled. So
-// the wait outlasts the client's context by cancelGrace. It takes at most Config.ProposalWait.
+// the wait outlasts the client's context by cancelGrace, and takes at most Config.ProposalWait. A single voter waits without a limit.
 //
 // The Raft group reports whether a failed proposal has certainly had no effect. Neither the group nor this package proposes a command
 // twice. So a command takes effect at most once, and the caller may send the request again if nothing was done (I10).

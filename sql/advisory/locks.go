@@ -105,6 +105,8 @@ type holder struct {
 	locks int
 	// dropped are the keys whose locks the next call of free releases.
 	dropped []keys.Key
+	// downgrades has the keys that the next call of free makes shared again, with their heldLock.sharedAt.
+	downgrades map[string]uint32
 	// lost means that another session may have acquired one of its locks.
 	lost bool
 }
@@ -247,8 +249,10 @@ func (ls *Locks) openHolder() *holder {
 func (ls *Locks) free() {
 	for i := len(ls.holders) - 1; i >= 0; i-- {
 		h := ls.holders[i]
+		h.txn.Downgrade(ls.state.Ctx, h.downgrades)
+		h.downgrades = nil
 		// Even the last locks need Unlock. After a rollback, the leaseholder would not remember that this session has had them.
-		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped, 0) != nil && i == len(ls.holders)-1 {
+		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
 			ls.open = false
 		}
 		if h.dropped = nil; h.locks == 0 {
@@ -352,7 +356,7 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 		}
 		marker := catalog.PreparedMarker(string(gid), id)
 		ended, err := obtain(ctx, t, marker, kv.LockKeyShare, try)
-		_ = t.Unlock(ctx, []keys.Key{marker}, 0) // if this fails, the marker stays locked until t ends
+		_ = t.Unlock(ctx, []keys.Key{marker}) // if this fails, the marker stays locked until t ends
 		if !ended {
 			return 0, false, err
 		}
@@ -512,7 +516,10 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 	if ls.held[1-mode][key] == nil {
 		held.holder.locks--
 		held.holder.dropped = append(held.holder.dropped, key.encode(ls.state.Database))
-	} else if held.sharedAt != 0 && held.holder.txn.Open() {
-		_ = held.holder.txn.Unlock(ls.state.Ctx, []keys.Key{key.encode(ls.state.Database)}, held.sharedAt) // otherwise it stays exclusive
+	} else if held.sharedAt != 0 {
+		if held.holder.downgrades == nil {
+			held.holder.downgrades = map[string]uint32{}
+		}
+		held.holder.downgrades[string(key.encode(ls.state.Database))] = held.sharedAt
 	}
 }

@@ -251,9 +251,9 @@ func (a *agent) isFinal(err error) bool {
 	if e.Code.DependsOnRows() || e.Routine == "exec_stmt_raise" { // RAISE may use any code
 		return true
 	}
-	class := string(e.Code[:min(2, len(e.Code))])
-	return a.executing && e.ByteOffset == 0 && (e.Cause == nil || e.Code == sqlstate.LockNotAvailable) && !e.Code.Transient() && e.Severity != "FATAL" &&
-		class != "08" && class != "40" && class != "XX" && !errors.Is(err, write.ErrPartitionChanged) && a.State.Node.Refused() == nil
+	repeats := e.Code == sqlstate.LockNotAvailable || e.Cause == nil && !e.Code.DependsOnCluster()
+	return a.executing && e.ByteOffset == 0 && repeats && e.Severity != "FATAL" &&
+		!errors.Is(err, write.ErrPartitionChanged) && a.State.Node.Refused() == nil
 }
 
 // runTraced calls run, within a trace span if the client traces the statement.

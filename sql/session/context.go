@@ -131,8 +131,8 @@ func (c *Context) Cancel(cause error) {
 	c.cancelLocked(cause)
 }
 
-// CheckDeadline cancels the running statement if its deadline has passed. A request to another node has its own timer, which can fire first.
-func (c *Context) CheckDeadline() {
+// CancelIfExpired cancels the running statement if its deadline has passed. A request to another node has its own timer, which can fire first.
+func (c *Context) CancelIfExpired() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.deadline.IsZero() && !time.Now().Before(c.deadline) {

@@ -53,7 +53,7 @@ func TestDeadlineBeforeTimer(t *testing.T) {
 	timeout := errors.New("timeout")
 	for after, want := range map[time.Duration]error{-time.Millisecond: timeout, time.Hour: nil} {
 		c := &Context{parent: t.Context(), running: true, deadline: time.Now().Add(after), timeoutErr: timeout}
-		if c.CheckDeadline(); c.Cause() != want {
+		if c.CancelIfExpired(); c.Cause() != want {
 			t.Errorf("with a deadline in %v, the cause is %v", after, c.Cause())
 		}
 	}

@@ -75,8 +75,8 @@ type Txn struct {
 	// Begun counts the statements of the client that have begun. Calls counts the calls of user-defined functions. It also counts those
 	// checks of domains during planning whose results can change.
 	Begun, Calls uint64
-	// WorkBeforeExecute means that a bound query has taken its snapshot or checked domains, or that a function has read or written
-	// before Execute (retrier.noteCalls). A restart would lose this work.
+	// WorkBeforeExecute means that a bound query has taken its snapshot or checked domains, or that a function has written before Execute.
+	// Above READ COMMITTED, a function's read during Parse or Describe counts too. A restart would lose this work.
 	WorkBeforeExecute bool
 	// LastDefinition is the sequence number of the last write of the latest schema change, or 0.
 	LastDefinition uint32

@@ -137,6 +137,12 @@ func (c Code) Transient() bool {
 	return len(c) == 5 && (c[:2] == "53" || c[:2] == "57" || c[:2] == "58") || c == StatementTooComplex
 }
 
+// DependsOnCluster reports whether the cause of the error is outside of the statement: a connection, another transaction, a resource,
+// a cancellation or an internal fault.
+func (c Code) DependsOnCluster() bool {
+	return c.Transient() || c == LockNotAvailable || len(c) == 5 && slices.Contains([]Code{"08", "40", "XX"}, c[:2])
+}
+
 // Shifted moves the position of an error forward by the given number of bytes. It is for an error in a part of a larger text.
 func Shifted(err error, by int) error {
 	e, ok := errors.AsType[*Error](err)

@@ -284,10 +284,16 @@ func TestAdvisoryUnlockWithoutQuorum(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
 		exec(t, s, "SELECT pg_advisory_lock(1), pg_advisory_lock(2); SET statement_timeout = 200")
+		other := connect(t, c, 1) // many locks become shared again, and must not wait one after the other
+		exec(t, other, "SELECT pg_advisory_lock_shared(i) FROM generate_series(10, 30) i")
+		exec(t, other, "BEGIN; SELECT pg_advisory_xact_lock(i) FROM generate_series(10, 30) i; SET statement_timeout = 200")
 		c.Partition(1)
 		began := time.Now()
 		_, _ = s.Exec(t.Context(), "SELECT pg_advisory_unlock(1)") // the lock is released in the background, so both results are right
 		require.Less(t, time.Since(began), 3*time.Second)
+		_, err := other.Exec(t.Context(), "SELECT pg_sleep(1)")
+		require.Error(t, err)
+		require.Less(t, time.Since(began), 6*time.Second)
 		c.Heal()
 		exec(t, connect(t, c, 3), "SELECT pg_advisory_lock(1)")
 	})
@@ -301,6 +307,18 @@ func TestAdvisoryLockIsSharedAgainAfterTimeout(t *testing.T) {
 		_, err := s.Exec(t.Context(), "SELECT pg_advisory_xact_lock(7), pg_sleep(2)")
 		require.Equal(t, "57014", SQLState(err))
 		require.Equal(t, [][]string{{"t"}}, exec(t, connect(t, c, 3), "SELECT pg_try_advisory_lock_shared(7)"))
+	})
+}
+
+// TestAdvisoryLockIsSharedAgainAfterOutage gives up the exclusive mode of a lock while its range does not answer.
+func TestAdvisoryLockIsSharedAgainAfterOutage(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
+		exec(t, s, "SELECT pg_advisory_lock_shared(7), pg_advisory_lock(7); SET statement_timeout = 10")
+		c.Partition(1)
+		_, _ = s.Exec(t.Context(), "SELECT pg_advisory_unlock(7)") // the lock is released in the background, so both results are right
+		c.Heal()
+		exec(t, connect(t, c, 3), "SET lock_timeout = '20s'; SELECT pg_advisory_lock_shared(7)")
 	})
 }
 

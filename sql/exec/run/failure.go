@@ -20,7 +20,7 @@ import (
 //   - A user's function must not run twice. If the reader may stop early, a condition calls the function for one row at a time, and undoes
 //     the call that fails. A projection calls it only for the rows that the reader wants.
 //
-// Any other error drops the whole batch. An INSERT is an exception: it reads all rows of its projections, so all their errors may wait.
+// Any other error drops the whole batch. An INSERT is an exception: it reads all rows of its projections, so all the errors that its rows cause may wait.
 
 // notRepeatable marks the expressions that must not run again, and whose effects no savepoint around a call would undo.
 const notRepeatable = expr.RunsSubquery | expr.HasEffects | expr.ReadsSequence
@@ -47,16 +47,11 @@ func filterEachRow(ec *expr.EvalContext, cond expr.Expr, b *types.Batch) (err er
 		}
 		kept = append(kept, one.Sel...)
 	}
-	if b.Sel = kept; err != nil && !concernsOneRow(sqlstate.CodeOf(err)) {
+	// The failing call has been undone, so its error may wait whichever code a function has chosen.
+	if b.Sel = kept; err != nil && sqlstate.CodeOf(err).DependsOnCluster() {
 		b.Sel = kept[:0]
 	}
 	return err
-}
-
-// concernsOneRow reports whether a statement can go on after a call has failed with code and has been undone. A function can fail with any
-// code. The exceptions are the classes of connections, conflicts, resources, locks, cancellations and internal errors.
-func concernsOneRow(code sqlstate.Code) bool {
-	return !slices.Contains([]sqlstate.Code{"08", "40", "53", "55", "57", "58", "XX"}, code[:min(len(code), 2)])
 }
 
 // Prefetcher reads in advance what a condition will need for the rows of a batch.
