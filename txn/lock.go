@@ -137,20 +137,22 @@ func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
 }
 
 // Downgrade is like Unlock, but each key keeps the weaker lock that it had at the sequence number in keep. If a leaseholder does not answer,
-// the background workers repeat the request. This cannot release a later lock, because the leaseholder ignores a request that a later one
-// has overtaken (locktable.Table.ReleaseSince). In that case, the key keeps the stronger lock.
-func (t *Txn) Downgrade(ctx context.Context, keep map[string]uint32) {
-	if t.status != statusOpen || len(keep) == 0 {
-		return
+// Downgrade returns an error, and the background workers repeat the request. This cannot release a later lock, because the leaseholder ignores
+// a request that a later one has overtaken (locktable.Table.ReleaseSince). So a further lock of the transaction can leave the keys as they were.
+func (t *Txn) Downgrade(ctx context.Context, keep map[string]uint32) error {
+	if t.status != statusOpen {
+		return ErrFinished
 	}
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
 		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { seq, ok := keep[string(l.Key)]; return ok && l.Seq > seq })
 	})
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
-	if t.db.downgrade(ctx, &t.meta, keep) != nil {
+	err := t.db.downgrade(ctx, &t.meta, keep)
+	if err != nil {
 		t.db.submit(cleanup{meta: detachedMeta(&t.meta), downgrade: keep})
 	}
+	return err
 }
 
 // UnlockSince releases all locks taken after the sequence number seq. The transaction must have no writes after seq.

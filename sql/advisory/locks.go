@@ -249,13 +249,15 @@ func (ls *Locks) openHolder() *holder {
 func (ls *Locks) free() {
 	for i := len(ls.holders) - 1; i >= 0; i-- {
 		h := ls.holders[i]
-		h.txn.Downgrade(ls.state.Ctx, h.downgrades)
-		h.downgrades = nil
+		failed := len(h.downgrades) > 0 && h.txn.Downgrade(ls.state.Ctx, h.downgrades) != nil
 		// Even the last locks need Unlock. After a rollback, the leaseholder would not remember that this session has had them.
-		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
+		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil {
+			failed = true
+		}
+		if failed && i == len(ls.holders)-1 { // new locks must not interfere with the release in the background
 			ls.open = false
 		}
-		if h.dropped = nil; h.locks == 0 {
+		if h.dropped, h.downgrades = nil, nil; h.locks == 0 {
 			ls.holders = slices.Delete(ls.holders, i, i+1)
 			ls.holdersChanged()
 			h.txn.Rollback(ls.state.Ctx)

@@ -318,6 +318,8 @@ func TestAdvisoryLockIsSharedAgainAfterOutage(t *testing.T) {
 		c.Partition(1)
 		_, _ = s.Exec(t.Context(), "SELECT pg_advisory_unlock(7)") // the lock is released in the background, so both results are right
 		c.Heal()
+		exec(t, s, "RESET statement_timeout")
+		exec(t, s, "SELECT pg_advisory_lock(8)") // this request must not cancel the release
 		exec(t, connect(t, c, 3), "SET lock_timeout = '20s'; SELECT pg_advisory_lock_shared(7)")
 	})
 }
