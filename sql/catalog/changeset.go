@@ -60,6 +60,14 @@ func (s *ChangeSet) All(yield func(was, is Descriptor) bool) {
 	}
 }
 
+// Before returns the version of an object before the set's first change, which is nil if the set has created it. d is its present version.
+func (s *ChangeSet) Before(d Descriptor) Descriptor {
+	if was, changed := s.before[d.Head().ID]; changed {
+		return was
+	}
+	return d
+}
+
 // Own reports whether the transaction has changed an object, in the set or before. is is nil if it has dropped the object.
 func (s *ChangeSet) Own(id ID) (is Descriptor, changed bool) {
 	if ch := s.c.changed[id]; ch != nil {

@@ -547,14 +547,14 @@ func (t *Type) SQLType() *types.T {
 // makeSQLType derives the type. Its component types must have been resolved.
 func (t *Type) makeSQLType(schema string) *types.T {
 	if d := t.Domain; d != nil {
-		c := &types.Domain{Base: d.Base, NotNull: d.NotNull}
+		c := &types.Domain{Base: d.Base, NotNull: d.NotNull, Collation: types.OID(d.Collation)}
 		if d.Default != nil {
 			c.Default = d.Default.SQL
 		}
 		for _, k := range d.Checks {
 			c.Checks = append(c.Checks, types.DomainCheck{Name: k.Name, SQL: k.Expr.SQL})
 		}
-		return types.NewDomain(types.OID(t.ID), types.OID(t.ArrayOID), schema, t.Name, c).WithCollation(types.OID(d.Collation))
+		return types.NewDomain(types.OID(t.ID), types.OID(t.ArrayOID), schema, t.Name, c)
 	}
 	if c := t.Composite; c != nil {
 		return types.NewComposite(types.OID(t.ID), types.OID(t.ArrayOID), schema, t.Name, rowFields(c.Columns))

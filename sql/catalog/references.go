@@ -149,7 +149,7 @@ func TablesHolding(c *Collection, oid types.OID) []*Table {
 // Holders returns owner and the descriptors that may contain one of its types, at any depth.
 func Holders(in Searchable, owner ID) []ID {
 	return reachable(owner, func(list []ID, id ID) []ID {
-		for d := range Referring[Descriptor](in, typeIDs(in.anywhere(id))...) {
+		for d := range Referring[Descriptor](in, TypeIDs(in.anywhere(id))...) {
 			if holds(d, func(types.OID) bool { return true }) {
 				list = append(list, d.Head().ID)
 			}
@@ -158,8 +158,8 @@ func Holders(in Searchable, owner ID) []ID {
 	})
 }
 
-// typeIDs returns the OIDs of the types that a descriptor defines. d may be nil.
-func typeIDs(d Descriptor) (ids []ID) {
+// TypeIDs returns the OIDs of the types that a descriptor defines. d may be nil.
+func TypeIDs(d Descriptor) (ids []ID) {
 	switch d := d.(type) {
 	case *Table:
 		ids = []ID{d.TypeOID, d.TypeArray}

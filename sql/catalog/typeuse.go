@@ -183,7 +183,7 @@ func (s *Snapshot) schemaName(id ID) string {
 // missing, the descriptor becomes an Unreadable.
 func (e *SnapshotEdit) resolveTypes() {
 	for pending := slices.Collect(maps.Keys(e.put)); len(pending) > 0; pending = pending[1:] {
-		for d := range Referring[Descriptor](e.s, typeIDs(e.s.ByID(pending[0]))...) {
+		for d := range Referring[Descriptor](e.s, TypeIDs(e.s.ByID(pending[0]))...) {
 			if id := d.Head().ID; !e.put[id] && holds(d, e.typeChanged) {
 				e.Put(Clone(d))
 				pending = append(pending, id)
@@ -351,7 +351,7 @@ func (c *Collection) HoldersOfChanged() (holders []ID) {
 	}
 	var rowTypes []ID
 	for _, id := range c.reshaped {
-		rowTypes = append(rowTypes, typeIDs(c.anywhere(id))...)
+		rowTypes = append(rowTypes, TypeIDs(c.anywhere(id))...)
 	}
 	for d := range Referring[Descriptor](c, rowTypes...) {
 		if holds(d, changed) {

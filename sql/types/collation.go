@@ -26,6 +26,9 @@ func (t *T) CollationOf() OID {
 
 // WithCollation returns t with a collation. 0 means that of the type.
 func (t *T) WithCollation(c OID) *T {
+	if c == 0 && t.Domain != nil {
+		c = t.Domain.Collation
+	}
 	if t.Collation == c {
 		return t
 	}

@@ -8,6 +8,8 @@ type Domain struct {
 	// as well.
 	Base    *T
 	NotNull bool
+	// Collation is that of the COLLATE clause, or 0.
+	Collation OID
 	// Default is the default expression for columns that have none of their own. It is empty if there is none.
 	Default string
 	// Checks are the CHECK constraints. They are checked in the order of their names. In their expressions, VALUE stands for the
@@ -36,6 +38,7 @@ func NewDomain(oid, arrayOID OID, schema, name string, d *Domain) *T {
 	t := *d.Base.Basic()
 	t.OID, t.ArrayOID, t.Schema, t.Name = oid, arrayOID, schema, name
 	t.Typmod, t.Kind, t.Preferred, t.Domain, t.Definition = -1, 'd', false, d, nil
+	t.Collation = d.Collation
 	return &t
 }
 

@@ -14,11 +14,10 @@ var InformationDomains = []*T{
 }
 
 func informationDomain(oid OID, name string, d *Domain) *T {
-	t := NewDomain(oid, oid-1, "information_schema", name, d)
-	if t.Category == CatString {
-		t.Collation = CollationC
+	if d.Base.Category == CatString {
+		d.Collation = CollationC
 	}
-	return t
+	return NewDomain(oid, oid-1, "information_schema", name, d)
 }
 
 // InformationDomain returns the domain of information_schema with the name, or nil.

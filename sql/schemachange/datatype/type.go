@@ -171,7 +171,8 @@ func AlterEnum(x *change.Txn, stmt *ast.AlterEnum) error {
 	default:
 		lo, hi := t.Labels[at-1].Order, t.Labels[at].Order
 		if order = lo + (hi-lo)/2; order == lo {
-			return sqlstate.New(sqlstate.ProgramLimitExceeded, "no room left between enum labels %q and %q", t.Labels[at-1].Name, t.Labels[at].Name)
+			return sqlstate.New(sqlstate.ProgramLimitExceeded, "no room left between enum labels %q and %q", t.Labels[at-1].Name, t.Labels[at].Name).
+				WithHint("Add the label at another place, or create a new type with all labels.")
 		}
 	}
 	oid, err := x.NewID()

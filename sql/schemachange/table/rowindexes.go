@@ -9,6 +9,7 @@ import (
 	"github.com/spanlite/spanlite/sql/schemachange/backfill"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/index"
+	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
@@ -18,27 +19,100 @@ import (
 // another result. Writers find the old entries of an index by computing them again, so they would leave these entries behind.
 
 // AdaptRowIndexes rebuilds the indexes that compute from rows whose fields a statement has changed. It returns an error if a key
-// cannot have the new fields. The types in all descriptors must be current.
+// or a range type cannot have the new fields. The types in all descriptors must be current.
 func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
+	var reshaped, tables []catalog.ID
 	for was, is := range changes.All {
-		old, _ := was.(*catalog.Table)
-		t, _ := is.(*catalog.Table)
-		if old == nil || t == nil || sameFields(catalog.RowType(old), catalog.RowType(t)) && sameVirtual(old, t) {
+		if was == nil || is == nil || was.DescKind() != is.DescKind() {
 			continue
 		}
-		for ix := range t.AllIndexes {
-			before := old.IndexByOID(ix.OID)
-			if before == nil || before.ID != ix.ID { // the statement has built it
-				continue
-			}
-			if err := checkKeyFields(x, before, ix); err != nil {
-				return err
-			}
-			stale := func(e *catalog.Expr) bool { return hasWholeRow(e) || usesReshaped(x, old, t, e) }
-			if !slices.ContainsFunc(expressionsOf(ix), stale) {
-				continue
-			}
-			if err := change.Edit(x, t.ID, func(t *catalog.Table) error { return rebuildRowIndex(x, t, t.IndexByOID(ix.OID)) }); err != nil {
+		if err := checkNewCollations(x, was, is); err != nil {
+			return err
+		}
+		same := sameFields(definedType(was), definedType(is))
+		if !same {
+			reshaped = append(reshaped, catalog.TypeIDs(is)...)
+		}
+		if old, ok := was.(*catalog.Table); ok && (!same || !sameVirtual(old, is.(*catalog.Table))) {
+			tables = append(tables, old.ID)
+		}
+	}
+	// An expression can also get a row from a constant or from a function.
+	sources := slices.Clone(reshaped)
+	for f := range catalog.Referring[*catalog.Function](x.Catalog, reshaped...) {
+		if slices.Contains(reshaped, catalog.ID(f.Result.OID)) {
+			sources = append(sources, f.ID)
+		}
+	}
+	usesSource := func(d catalog.Dependency) bool { return slices.Contains(sources, d.ID) }
+	for _, t := range slices.Collect(catalog.Referring[*catalog.Table](x.Catalog, slices.Concat(tables, sources)...)) {
+		old, existed := changes.Before(t).(*catalog.Table)
+		if !existed {
+			continue
+		}
+		stale := func(e *catalog.Expr) bool {
+			return slices.ContainsFunc(e.DependsOn, usesSource) || slices.Contains(tables, t.ID) && (hasWholeRow(e) || usesReshaped(x, old, t, e))
+		}
+		if err := adaptIndexes(x, old, t, stale); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// adaptIndexes checks the keys of the indexes that both versions of a table have, and rebuilds those with a stale expression.
+func adaptIndexes(x *change.Txn, old, t *catalog.Table, stale func(*catalog.Expr) bool) error {
+	for ix := range t.AllIndexes {
+		before := old.IndexByOID(ix.OID)
+		if before == nil || before.ID != ix.ID { // the statement has built it
+			continue
+		}
+		if err := checkKeyFields(x, before, ix); err != nil {
+			return err
+		}
+		if !slices.ContainsFunc(expressionsOf(ix), stale) {
+			continue
+		}
+		if err := change.Edit(x, t.ID, func(t *catalog.Table) error { return rebuildRowIndex(x, t, t.IndexByOID(ix.OID)) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// definedType returns the row type of a table, or the type of a type's descriptor. It returns void for other objects.
+func definedType(d catalog.Descriptor) *types.T {
+	switch d := d.(type) {
+	case *catalog.Table:
+		return catalog.RowType(d)
+	case *catalog.Type:
+		return d.SQLType()
+	}
+	return types.Void
+}
+
+// checkNewCollations returns an error if a change gives the fields of a range's subtype or of a partition key a collation that CREATE
+// refuses there. Both compare the texts inside of a row by their bytes.
+func checkNewCollations(x *change.Txn, was, is catalog.Descriptor) error {
+	check := func(what string, old, now *types.T, matters func(catalog.TextOrder) bool) error {
+		if c := x.CollationIn(now, matters); c != nil && x.CollationIn(old, matters) == nil {
+			return sqlstate.Unsupported("a field with collation %q in the %s %q", c.Name, what, is.Head().Name)
+		}
+		return nil
+	}
+	switch is := is.(type) {
+	case *catalog.Type:
+		if old := was.(*catalog.Type); old.Range != nil && is.Range != nil {
+			return check("subtype of range type", old.Range.Subtype, is.Range.Subtype, func(o catalog.TextOrder) bool { return o.ICU })
+		}
+	case *catalog.Table:
+		old, p := was.(*catalog.Table), is.Partitioning
+		if old.Partitioning == nil || p == nil {
+			return nil
+		}
+		for i := range p.Keys {
+			err := check("partition key of table", old.Partitioning.Keys[i].ValueType(old), p.Keys[i].ValueType(is), tabledef.OrderMatters(p.Strategy))
+			if err != nil {
 				return err
 			}
 		}

@@ -111,18 +111,22 @@ func PartitionBy(x *change.Txn, t *catalog.Table, spec *ast.PartitionSpec, gener
 	return nil
 }
 
-// partitionOrder returns the rules by which a partition key compares texts. Deterministic collations agree on equality, so they
-// matter only for ranges. id is the collation of the key.
+// OrderMatters returns a function that reports whether a collation affects the choice of a partition. Deterministic collations agree on
+// equality, so they matter only for ranges.
+func OrderMatters(strategy byte) func(catalog.TextOrder) bool {
+	return func(o catalog.TextOrder) bool {
+		return o.Nondeterministic || o.ICU && strategy == catalog.PartitionByRange
+	}
+}
+
+// partitionOrder returns the rules by which a partition key compares texts. id is the collation of the key.
 func partitionOrder(x *change.Txn, t *catalog.Table, strategy byte, k *catalog.IndexColumn, id catalog.ID) (catalog.TextOrder, error) {
 	if key := k.ValueType(t).Basic(); strategy == catalog.PartitionByRange && !x.Catalog.CollationByID(catalog.CollationIDDefault).ByBytes() {
 		if family := cmp.Or(key.Elem, key).Basic().Family; family == types.FamRecord || family == types.FamJSONB {
 			return catalog.TextOrder{}, sqlstate.Unsupported("a range partition key of type %s in a database with a locale", key.Plain())
 		}
 	}
-	matters := func(o catalog.TextOrder) bool {
-		return o.Nondeterministic || o.ICU && strategy == catalog.PartitionByRange
-	}
-	if c := x.CollationIn(k.ValueType(t), matters); c != nil && id == 0 {
+	if c := x.CollationIn(k.ValueType(t), OrderMatters(strategy)); c != nil && id == 0 {
 		return catalog.TextOrder{}, sqlstate.Unsupported("a partition key that is a record with collation %q", c.Name)
 	}
 	order := x.Catalog.CollationByID(id).Order()

@@ -109,4 +109,27 @@ create type ps as (a nosuch);
 alter type int4 add attribute a int;
 alter type en add attribute a int;
 alter type nosuch add attribute a int;
+
+-- A new attribute changes the result of IS NOT NULL, also for a row from a function or a constant. The index must not keep deleted rows.
+create type grown as (x int);
+create function grown_of(i int) returns grown immutable language plpgsql as 'declare r grown; begin r.x = i; return r; end';
+create table by_function (id int primary key, v int);
+create table by_constant (id int primary key, v int);
+insert into by_function values (1, 1), (2, 2);
+insert into by_constant table by_function;
+create index on by_function (v) where grown_of(v) is not null;
+create index on by_constant (v) where (case when v > 0 then '(1)'::grown end) is not null;
+alter type grown add attribute y int;
+delete from by_function;
+delete from by_constant;
+set enable_seqscan = off;
+select v from by_function where grown_of(v) is not null and v > 0;
+select v from by_constant where (case when v > 0 then '(1,)'::grown end) is not null and v > 0;
+reset enable_seqscan;
+
+-- A parameter keeps the collation of its domain.
+create domain word as text collate "und-x-icu";
+create function precedes(a word, b word) returns bool begin atomic select; select a < b; end;
+select precedes('a', 'B');
+do $$ declare w word = 'a'; less bool; begin execute $q$select $1 < 'B'$q$ into less using w; raise notice '%', less; end $$;
 drop schema public cascade;
