@@ -82,8 +82,8 @@ type cleanup struct {
 	// known to have rolled back.
 	unlock []keys.Span
 	undone bool
-	// downgrade is the argument of a Txn.Downgrade that has failed.
-	downgrade map[string]uint32
+	// early is the argument of a Txn.Unlock that has failed. The transaction may still be open.
+	early map[string]uint32
 	// untold lists the spans of the intents whose leaseholders have not been told yet that the transaction has committed.
 	untold []keys.Span
 }
@@ -374,9 +374,9 @@ func (db *DB) complete(ctx context.Context, c *cleanup) {
 			db.cfg.Logger.Debug("release of locks", "txn", c.meta.ID.Short(), "error", err)
 		}
 	}
-	if len(c.downgrade) > 0 {
-		if err := db.downgrade(ctx, &c.meta, c.downgrade); err != nil {
-			db.cfg.Logger.Debug("downgrade of locks", "txn", c.meta.ID.Short(), "error", err)
+	if len(c.early) > 0 {
+		if err := db.unlockEarly(ctx, &c.meta, c.early); err != nil {
+			db.cfg.Logger.Debug("early release of locks", "txn", c.meta.ID.Short(), "error", err)
 		}
 	}
 	db.tellCommitted(ctx, []cleanup{*c})
@@ -517,11 +517,15 @@ func (db *DB) unlock(ctx context.Context, meta *kv.TxnMeta, spans []keys.Span, u
 	return db.cfg.Sender.Send(ctx, &b)
 }
 
-// downgrade sends the request of Txn.Downgrade.
-func (db *DB) downgrade(ctx context.Context, meta *kv.TxnMeta, keep map[string]uint32) error {
+// unlockEarly sends the request of Txn.Unlock.
+func (db *DB) unlockEarly(ctx context.Context, meta *kv.TxnMeta, keep map[string]uint32) error {
 	b := kv.Batch{Txn: meta, GatewayNode: db.cfg.Node}
 	for _, key := range slices.Sorted(maps.Keys(keep)) {
-		b.Ops = append(b.Ops, kv.Op{Kind: kv.OpUnlock, Key: keys.Key(key), UnlockFrom: keep[key] + 1, Commit: true})
+		op := kv.Op{Kind: kv.OpUnlock, Key: keys.Key(key), Commit: true}
+		if seq := keep[key]; seq != 0 {
+			op.UnlockFrom = seq + 1
+		}
+		b.Ops = append(b.Ops, op)
 	}
 	return db.cfg.Sender.Send(ctx, &b)
 }

@@ -110,47 +110,28 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 	return t.moveWithPlans(ctx, to, ts, kv.RetryWriteTooOld, kv.Conflict{Key: keys.Clone(key), Since: ts})
 }
 
-// Unlock releases locks before the end of the transaction, which must not have written the keys. If a leaseholder does not
-// answer, Unlock returns an error, and the locks are released in the background. The transaction must then not lock these keys
-// again. The leaseholders remember the locks like those of a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory).
-// Like RollbackTo, Unlock continues briefly after ctx has ended.
-func (t *Txn) Unlock(ctx context.Context, ks []keys.Key) error {
-	if t.status != statusOpen {
-		return ErrFinished
-	}
-	gone := make(map[string]bool, len(ks))
-	spans := make([]keys.Span, len(ks))
-	for i, key := range ks {
-		gone[string(key)] = true
-		spans[i].Start = key
-	}
-	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
-		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { return gone[string(l.Key)] })
-	})
-	ctx, cancel := withGrace(ctx)
-	defer cancel()
-	err := t.db.unlock(ctx, &t.meta, spans, false)
-	if err != nil {
-		t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans})
-	}
-	return err
-}
-
-// Downgrade is like Unlock, but each key keeps the weaker lock that it had at the sequence number in keep. If a leaseholder does not answer,
-// Downgrade returns an error, and the background workers repeat the request. This cannot release a later lock, because the leaseholder ignores
-// a request that a later one has overtaken (locktable.Table.ReleaseSince). So a further lock of the transaction can leave the keys as they were.
-func (t *Txn) Downgrade(ctx context.Context, keep map[string]uint32) error {
+// Unlock releases locks before the end of the transaction, which must not have written the keys. keep has a sequence number for each key.
+// The key keeps the weaker lock that it had at this number, or none if the number is 0. The leaseholders remember the locks like those of
+// a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory). The caller must not use keep again.
+//
+// Like RollbackTo, Unlock continues briefly after ctx has ended. If a leaseholder does not answer, Unlock returns an error, and the locks are
+// released in the background. The transaction must then not lock a fully released key again. Any further lock can leave the other keys with
+// their stronger locks, because the leaseholder ignores a request that a later one has overtaken (locktable.Table.ReleaseSince).
+func (t *Txn) Unlock(ctx context.Context, keep map[string]uint32) error {
 	if t.status != statusOpen {
 		return ErrFinished
 	}
 	t.locks.change(func(locks []kv.LockedKey) []kv.LockedKey {
-		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool { seq, ok := keep[string(l.Key)]; return ok && l.Seq > seq })
+		return slices.DeleteFunc(locks, func(l kv.LockedKey) bool {
+			seq, listed := keep[string(l.Key)]
+			return listed && (seq == 0 || l.Seq > seq)
+		})
 	})
 	ctx, cancel := withGrace(ctx)
 	defer cancel()
-	err := t.db.downgrade(ctx, &t.meta, keep)
+	err := t.db.unlockEarly(ctx, &t.meta, keep)
 	if err != nil {
-		t.db.submit(cleanup{meta: detachedMeta(&t.meta), downgrade: keep})
+		t.db.submit(cleanup{meta: detachedMeta(&t.meta), early: keep})
 	}
 	return err
 }

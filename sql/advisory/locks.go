@@ -103,12 +103,18 @@ type holder struct {
 	txn *txn.Txn
 	// locks is the number of keys that it has locked.
 	locks int
-	// dropped are the keys whose locks the next call of free releases.
-	dropped []keys.Key
-	// downgrades has the keys that the next call of free makes shared again, with their heldLock.sharedAt.
-	downgrades map[string]uint32
+	// dropped has the keys whose locks the next call of free releases. The value is 0, or heldLock.sharedAt if a shared lock stays.
+	dropped map[string]uint32
 	// lost means that another session may have acquired one of its locks.
 	lost bool
+}
+
+// drop adds a key to dropped.
+func (h *holder) drop(key keys.Key, sharedAt uint32) {
+	if h.dropped == nil {
+		h.dropped = map[string]uint32{}
+	}
+	h.dropped[string(key)] = sharedAt
 }
 
 // grant is one acquisition of an advisory lock.
@@ -227,7 +233,7 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 	if other == nil {
 		h.locks--
 		if taken {
-			h.dropped = append(h.dropped, key.encode(ls.state.Database))
+			h.drop(key.encode(ls.state.Database), 0)
 		}
 		ls.free()
 	}
@@ -249,15 +255,11 @@ func (ls *Locks) openHolder() *holder {
 func (ls *Locks) free() {
 	for i := len(ls.holders) - 1; i >= 0; i-- {
 		h := ls.holders[i]
-		failed := len(h.downgrades) > 0 && h.txn.Downgrade(ls.state.Ctx, h.downgrades) != nil
 		// Even the last locks need Unlock. After a rollback, the leaseholder would not remember that this session has had them.
-		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil {
-			failed = true
+		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
+			ls.open = false // new locks must not interfere with the release in the background
 		}
-		if failed && i == len(ls.holders)-1 { // new locks must not interfere with the release in the background
-			ls.open = false
-		}
-		if h.dropped, h.downgrades = nil, nil; h.locks == 0 {
+		if h.dropped = nil; h.locks == 0 {
 			ls.holders = slices.Delete(ls.holders, i, i+1)
 			ls.holdersChanged()
 			h.txn.Rollback(ls.state.Ctx)
@@ -358,7 +360,7 @@ func (ls *Locks) noteGrant(ctx context.Context, t *txn.Txn, key lockID, mode int
 		}
 		marker := catalog.PreparedMarker(string(gid), id)
 		ended, err := obtain(ctx, t, marker, kv.LockKeyShare, try)
-		_ = t.Unlock(ctx, []keys.Key{marker}) // if this fails, the marker stays locked until t ends
+		_ = t.Unlock(ctx, map[string]uint32{string(marker): 0}) // if this fails, the marker stays locked until t ends
 		if !ended {
 			return 0, false, err
 		}
@@ -517,11 +519,8 @@ func (ls *Locks) drop(key lockID, mode int, held *heldLock) {
 	// If the session still has the lock in the other mode, the key stays locked. It becomes shared again if it was shared first.
 	if ls.held[1-mode][key] == nil {
 		held.holder.locks--
-		held.holder.dropped = append(held.holder.dropped, key.encode(ls.state.Database))
+		held.holder.drop(key.encode(ls.state.Database), 0)
 	} else if held.sharedAt != 0 {
-		if held.holder.downgrades == nil {
-			held.holder.downgrades = map[string]uint32{}
-		}
-		held.holder.downgrades[string(key.encode(ls.state.Database))] = held.sharedAt
+		held.holder.drop(key.encode(ls.state.Database), held.sharedAt)
 	}
 }
