@@ -159,17 +159,19 @@ func TestLimit(t *testing.T) {
 	require.NoError(t, session(2).Grow(6*mb))
 }
 
-// TestAvailableLeavesRoom lets the sessions of a role take all that they may plan to use, one after the other. Each must then still get
-// the block for one more batch, because it spills only after this batch.
+// TestAvailableLeavesRoom lets the sessions of a role grow in turn, until nothing is available. Each must then still get the block for one
+// more batch, because it spills only after this batch.
 func TestAvailableLeavesRoom(t *testing.T) {
+	const block = 256 << 10
 	role := memory.NewPool(120 << 20).RoleShare()
-	var accounts []*memory.Account
-	for range 20 {
-		a := role.SessionShare().NewAccount()
-		require.NoError(t, a.Grow(a.Available()))
-		accounts = append(accounts, a)
+	accounts := make([]*memory.Account, 20)
+	for i := range accounts {
+		accounts[i] = role.SessionShare().NewAccount()
+	}
+	for i := 0; accounts[i].Available() >= block; i = (i + 1) % len(accounts) {
+		require.NoError(t, accounts[i].Grow(block))
 	}
 	for _, a := range accounts {
-		require.NoError(t, a.Grow(256<<10))
+		require.NoError(t, a.Grow(block))
 	}
 }
