@@ -40,7 +40,8 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 	// An expression can also get a row from a constant or from a function.
 	sources := slices.Clone(reshaped)
 	for f := range catalog.Referring[*catalog.Function](x.Catalog, reshaped...) {
-		if slices.Contains(reshaped, catalog.ID(f.Result.OID)) {
+		has := func(p catalog.FunctionParam) bool { return slices.Contains(reshaped, catalog.ID(p.Type.OID)) }
+		if slices.Contains(reshaped, catalog.ID(f.Result.OID)) || f.Result.OID == types.OIDRecord && slices.ContainsFunc(f.Params, has) {
 			sources = append(sources, f.ID)
 		}
 	}
