@@ -60,15 +60,8 @@ func limitRuns(r *run.State, runs []*spillRun, ts []*types.T, keys []plan.POrder
 	}
 	merged.merges = runs[first].merges + 1
 	m, err := newRunMerger(r, runs[first:], ts, keys)
-	for err == nil {
-		var b *types.Batch
-		if b, err = m.next(); b == nil {
-			break
-		}
-		for i := 0; i < b.N && err == nil; i++ {
-			err = merged.write(b.Cols, i)
-		}
-		err = cmp.Or(err, r.Canceled())
+	if err == nil {
+		err = m.eachRow(func(b *types.Batch, i int) error { return merged.write(b.Cols, i) }, r.Canceled)
 	}
 	for _, file := range runs[first:] {
 		file.close()
@@ -129,6 +122,22 @@ func (m *merger) down(i int) {
 		}
 		m.heads[i], m.heads[least] = m.heads[least], m.heads[i]
 		i = least
+	}
+}
+
+// eachRow calls visit for all remaining rows in order, and afterBatch after each batch of them. It stops at the first error.
+func (m *merger) eachRow(visit func(b *types.Batch, i int) error, afterBatch func() error) error {
+	for {
+		b, err := m.next()
+		if b == nil {
+			return err
+		}
+		for i := 0; i < b.N && err == nil; i++ {
+			err = visit(b, i)
+		}
+		if err = cmp.Or(err, afterBatch()); err != nil {
+			return err
+		}
 	}
 }
 

@@ -154,15 +154,8 @@ func (a *aggOp) mergeRuns(g *aggregator, add func(*types.Batch, int) error) erro
 		g.state.(expr.CountedState).Expect(group, n)
 	}
 	m, err := newRunMerger(a.r, g.runs, g.rows.Types, g.order())
-	for err == nil {
-		var b *types.Batch
-		if b, err = m.next(); b == nil {
-			break
-		}
-		for i := 0; i < b.N && err == nil; i++ {
-			err = add(b, i)
-		}
-		err = cmp.Or(err, a.account(g), a.r.Canceled())
+	if err != nil {
+		return err
 	}
-	return err
+	return m.eachRow(add, func() error { return cmp.Or(a.account(g), a.r.Canceled()) })
 }
