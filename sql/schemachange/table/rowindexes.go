@@ -37,13 +37,16 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 			tables = append(tables, old.ID)
 		}
 	}
-	// An expression can also get a row from a constant or from a function.
+	// An expression can also get a row from a constant, a function or an operator.
 	sources := slices.Clone(reshaped)
 	for f := range catalog.Referring[*catalog.Function](x.Catalog, reshaped...) {
 		has := func(p catalog.FunctionParam) bool { return slices.Contains(reshaped, catalog.ID(p.Type.OID)) }
 		if slices.Contains(reshaped, catalog.ID(f.Result.OID)) || f.Result.OID == types.OIDRecord && slices.ContainsFunc(f.Params, has) {
 			sources = append(sources, f.ID)
 		}
+	}
+	for op := range catalog.Referring[*catalog.Operator](x.Catalog, sources...) {
+		sources = append(sources, op.ID)
 	}
 	usesSource := func(d catalog.Dependency) bool { return slices.Contains(sources, d.ID) }
 	for _, t := range slices.Collect(catalog.Referring[*catalog.Table](x.Catalog, slices.Concat(tables, sources)...)) {
