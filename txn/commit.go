@@ -297,7 +297,7 @@ func (m *committer) commitOnePhase(ctx context.Context, late hlc.Timestamp) erro
 		m.finish(t.meta.WriteTS)
 		t.db.metrics.OnePhase.Add(1)
 		if len(foreign) > 0 {
-			t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: foreign})
+			t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: unlockOps(foreign, false)})
 		}
 		t.locks.forget()
 		t.unregister()

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -78,12 +77,9 @@ type cleanup struct {
 	explicit bool
 	// record is true if a transaction record may exist and must be removed, even if there are no intents to resolve.
 	record bool
-	// unlock lists the spans in which to release the transaction's in-memory locks. The flag cleanup.undone is true if the transaction is
-	// known to have rolled back.
-	unlock []keys.Span
-	undone bool
-	// early is the argument of a Txn.Unlock that has failed. The transaction may still be open.
-	early map[string]uint32
+	// unlock has operations that release in-memory locks. They have not been sent before. After a failed Txn.Unlock, the transaction may
+	// still be open.
+	unlock []kv.Op
 	// untold lists the spans of the intents whose leaseholders have not been told yet that the transaction has committed.
 	untold []keys.Span
 }
@@ -370,13 +366,8 @@ func (db *DB) decideAll(ctx context.Context, cleanups []*cleanup, end *kv.EndTxn
 // complete cleans up after one ended transaction: it releases the locks, resolves the intents and removes the record. It only logs errors.
 func (db *DB) complete(ctx context.Context, c *cleanup) {
 	if len(c.unlock) > 0 {
-		if err := db.unlock(ctx, &c.meta, c.unlock, c.undone); err != nil {
+		if err := db.unlock(ctx, &c.meta, c.unlock); err != nil {
 			db.cfg.Logger.Debug("release of locks", "txn", c.meta.ID.Short(), "error", err)
-		}
-	}
-	if len(c.early) > 0 {
-		if err := db.unlockEarly(ctx, &c.meta, c.early); err != nil {
-			db.cfg.Logger.Debug("early release of locks", "txn", c.meta.ID.Short(), "error", err)
 		}
 	}
 	db.tellCommitted(ctx, []cleanup{*c})
@@ -446,7 +437,7 @@ func (db *DB) resolveThenSubmit(ctx context.Context, c cleanup) {
 	if db.resolve(ctx, &c) == nil {
 		c.intents, c.explicit, c.record = nil, false, true
 	}
-	if meta := c.meta; len(c.unlock) > 0 && db.unlock(ctx, &meta, c.unlock, c.undone) == nil {
+	if meta := c.meta; len(c.unlock) > 0 && db.unlock(ctx, &meta, slices.Clone(c.unlock)) == nil {
 		c.unlock = nil
 	}
 	db.submit(c)
@@ -507,27 +498,30 @@ func (db *DB) resolveBatch(ctx context.Context, ops []kv.Op) error {
 	return err
 }
 
-// unlock releases a transaction's in-memory locks in spans. The parameter undone is true if the transaction was rolled back.
-func (db *DB) unlock(ctx context.Context, meta *kv.TxnMeta, spans []keys.Span, undone bool) error {
+// unlock sends operations of the kind OpUnlock.
+func (db *DB) unlock(ctx context.Context, meta *kv.TxnMeta, ops []kv.Op) error {
+	return db.cfg.Sender.Send(ctx, &kv.Batch{Txn: meta, GatewayNode: db.cfg.Node, Ops: ops})
+}
+
+// unlockOps returns the operations that release the in-memory locks in spans. undone is true if the transaction is known to have rolled back.
+func unlockOps(spans []keys.Span, undone bool) []kv.Op {
 	ops := make([]kv.Op, len(spans))
 	for i, s := range spans {
 		ops[i] = kv.Op{Kind: kv.OpUnlock, Key: s.Start, EndKey: s.End, Commit: !undone}
 	}
-	b := kv.Batch{Txn: meta, GatewayNode: db.cfg.Node, Ops: ops}
-	return db.cfg.Sender.Send(ctx, &b)
+	return ops
 }
 
-// unlockEarly sends the request of Txn.Unlock.
-func (db *DB) unlockEarly(ctx context.Context, meta *kv.TxnMeta, keep map[string]uint32) error {
-	b := kv.Batch{Txn: meta, GatewayNode: db.cfg.Node}
-	for _, key := range slices.Sorted(maps.Keys(keep)) {
-		op := kv.Op{Kind: kv.OpUnlock, Key: keys.Key(key), Commit: true}
-		if seq := keep[key]; seq != 0 {
-			op.UnlockFrom = seq + 1
-		}
-		b.Ops = append(b.Ops, op)
+// unlockNowOrLater sends the operations that ops returns, even shortly after ctx has ended. If this fails, it leaves them to the background
+// workers, and returns the error.
+func (db *DB) unlockNowOrLater(ctx context.Context, meta *kv.TxnMeta, ops func() []kv.Op) error {
+	ctx, cancel := withGrace(ctx)
+	defer cancel()
+	err := db.unlock(ctx, meta, ops())
+	if err != nil {
+		db.submit(cleanup{meta: detachedMeta(meta), unlock: ops()})
 	}
-	return db.cfg.Sender.Send(ctx, &b)
+	return err
 }
 
 // unlockSpansMax is the maximum number of locks that a transaction releases key by key. If it has more locks, it releases whole spans
@@ -549,12 +543,7 @@ func (t *Txn) release(ctx context.Context) {
 		if t.locks.any() {
 			spans := t.locks.spans()
 			t.locks.forget()
-			undone := t.status == statusAborted
-			ctx, cancel := withGrace(ctx)
-			defer cancel()
-			if t.db.unlock(ctx, &t.meta, spans, undone) != nil {
-				t.db.submit(cleanup{meta: detachedMeta(&t.meta), unlock: spans, undone: undone})
-			}
+			_ = t.db.unlockNowOrLater(ctx, &t.meta, func() []kv.Op { return unlockOps(spans, t.status == statusAborted) })
 		}
 		t.unregister()
 		return
@@ -582,15 +571,15 @@ func (m *committer) takeCleanup() cleanup {
 	t := m.txn
 	t.abandonBulk()
 	t.stopHeartbeat()
-	c := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted, undone: t.status == statusAborted}
+	c, undone := cleanup{meta: detachedMeta(&t.meta), status: kv.TxnAborted}, t.status == statusAborted
 	if t.status != statusAmbiguous && !t.stored.empty() {
-		c.intents, c.explicit = cloneSpans(t.stored.spans()), c.undone
+		c.intents, c.explicit = cloneSpans(t.stored.spans()), undone
 	}
 	if t.status == statusCommitted && !t.stored.empty() {
 		c.status, c.meta.WriteTS = kv.TxnCommitted, t.commitTS
 	}
 	if t.locks.any() {
-		c.unlock = t.locks.spans()
+		c.unlock = unlockOps(t.locks.spans(), undone)
 		t.locks.forget()
 	}
 	return c

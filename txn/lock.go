@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/spanlite/spanlite/kv"
@@ -112,7 +113,7 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 
 // Unlock releases locks before the end of the transaction, which must not have written the keys. keep has a sequence number for each key.
 // The key keeps the weaker lock that it had at this number, or none if the number is 0. The leaseholders remember the locks like those of
-// a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory). The caller must not use keep again.
+// a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory).
 //
 // Like RollbackTo, Unlock continues briefly after ctx has ended. If a leaseholder does not answer, Unlock returns an error, and the locks are
 // released in the background. The transaction must then not lock a fully released key again. Any further lock can leave the other keys with
@@ -127,13 +128,16 @@ func (t *Txn) Unlock(ctx context.Context, keep map[string]uint32) error {
 			return listed && (seq == 0 || l.Seq > seq)
 		})
 	})
-	ctx, cancel := withGrace(ctx)
-	defer cancel()
-	err := t.db.unlockEarly(ctx, &t.meta, keep)
-	if err != nil {
-		t.db.submit(cleanup{meta: detachedMeta(&t.meta), early: keep})
-	}
-	return err
+	return t.db.unlockNowOrLater(ctx, &t.meta, func() (ops []kv.Op) {
+		for _, key := range slices.Sorted(maps.Keys(keep)) {
+			op := kv.Op{Kind: kv.OpUnlock, Key: keys.Key(key), Commit: true}
+			if seq := keep[key]; seq != 0 {
+				op.UnlockFrom = seq + 1
+			}
+			ops = append(ops, op)
+		}
+		return ops
+	})
 }
 
 // UnlockSince releases all locks taken after the sequence number seq. The transaction must have no writes after seq.

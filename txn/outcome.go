@@ -24,7 +24,7 @@ const (
 // Config.OutcomeWait, or outcomeGrace after ctx has ended, whichever comes first.
 func (db *DB) outcomeContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), db.cfg.OutcomeWait)
-	return detached, cancelAfter(ctx, outcomeGrace, detached, cancel)
+	return detached, kv.CancelAfter(ctx, outcomeGrace, cancel)
 }
 
 // withGrace returns a context for releasing locks, which a cancelled statement must do too. The new context ends concludeWait after ctx has
@@ -34,24 +34,7 @@ func withGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 		return ctx, func() {}
 	}
 	detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	return detached, cancelAfter(ctx, concludeWait, detached, cancel)
-}
-
-// cancelAfter cancels detached once ctx has ended and the grace period has passed. The returned function cancels it at once.
-func cancelAfter(ctx context.Context, grace time.Duration, detached context.Context, cancel context.CancelFunc) context.CancelFunc {
-	stop := context.AfterFunc(ctx, func() {
-		timer := time.NewTimer(grace)
-		defer timer.Stop()
-		select {
-		case <-timer.C:
-			cancel()
-		case <-detached.Done():
-		}
-	})
-	return func() {
-		stop()
-		cancel()
-	}
+	return detached, kv.CancelAfter(ctx, concludeWait, cancel)
 }
 
 // rangeOutcome is a range's answer to the question whether a transaction has committed.

@@ -104,7 +104,7 @@ func (t *Txn) Prepare(ctx context.Context, loose []keys.Key, publish func(ctx co
 			t.stopHeartbeat()
 			t.db.cfg.Clock.Update(t.meta.WriteTS)
 			if t.locks.any() {
-				j := cleanup{meta: detachedMeta(&t.meta), unlock: t.locks.spans()}
+				j := cleanup{meta: detachedMeta(&t.meta), unlock: unlockOps(t.locks.spans(), false)}
 				t.locks.forget()
 				t.db.submit(j)
 			}

@@ -116,11 +116,7 @@ func (r *Replica) run(ctx context.Context, p *pending, c *command, term raftgrou
 	if g.Lease().Until != hlc.Max {
 		// The range has several voters, so the proposal may never be decided if the quorum is lost. Limit the wait.
 		detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.cfg.ProposalWait)
-		defer cancel()
-		if ctx.Done() != nil {
-			stop := context.AfterFunc(ctx, func() { time.AfterFunc(cancelGrace, cancel) })
-			defer stop()
-		}
+		defer kv.CancelAfter(ctx, cancelGrace, cancel)()
 		wait = detached
 	} else if ctx.Done() != nil {
 		wait = context.WithoutCancel(ctx)
