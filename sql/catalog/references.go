@@ -158,6 +158,31 @@ func Holders(in Searchable, owner ID) []ID {
 	})
 }
 
+// RoutinesUsing returns id, and the functions and operators that refer to it, directly or through each other.
+func RoutinesUsing(in Searchable, id ID) []ID {
+	return reachable(id, func(list []ID, id ID) []ID {
+		for f := range Referring[*Function](in, id) {
+			list = append(list, f.ID)
+		}
+		for op := range Referring[*Operator](in, id) {
+			list = append(list, op.ID)
+		}
+		return list
+	})
+}
+
+// UsedByRoutine is the inverse of RoutinesUsing. It returns id and, if that is a function or an operator, all that it refers to, directly or
+// through other functions and operators.
+func UsedByRoutine(in Searchable, id ID) []ID {
+	return reachable(id, func(list []ID, id ID) []ID {
+		switch d := in.anywhere(id).(type) {
+		case *Function, *Operator:
+			return append(list, References(d)...)
+		}
+		return list
+	})
+}
+
 // TypeIDs returns the OIDs of the types that a descriptor defines. d may be nil.
 func TypeIDs(d Descriptor) (ids []ID) {
 	switch d := d.(type) {

@@ -315,6 +315,19 @@ func (x *Index) CheckPeriod(t *Table, values []types.Datum) error {
 	return nil
 }
 
+// Expressions returns the predicate of the index, and its keys that are not columns.
+func (x *Index) Expressions() (list []*Expr) {
+	if x.Predicate != nil {
+		list = append(list, x.Predicate)
+	}
+	for _, k := range x.Columns {
+		if k.Num == 0 && k.Expr != nil {
+			list = append(list, k.Expr)
+		}
+	}
+	return list
+}
+
 // Weighted reports whether the entries have the weights of a column's texts, because its collation is nondeterministic.
 func (x *Index) Weighted() bool {
 	return slices.ContainsFunc(x.Columns, func(c IndexColumn) bool { return c.Num != 0 && c.Expr != nil })

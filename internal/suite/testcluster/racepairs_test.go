@@ -127,6 +127,38 @@ func TestKeysBesideAlterType(t *testing.T) {
 	}
 }
 
+// TestIndexBesideNewField builds a partial index while a row type in its predicate gets a field, which changes the result of IS NOT NULL.
+// Whichever statement waits, the index must not keep the entries of deleted rows.
+func TestIndexBesideNewField(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{})
+		a, b := connect(t, c, 1), connect(t, c, 2)
+		for _, kind := range []struct{ create, change string }{
+			{"CREATE TYPE core AS (x int)", "ALTER TYPE core ADD ATTRIBUTE y int"},
+			{"CREATE TABLE core (x int)", "ALTER TABLE core ADD y int"},
+		} {
+			for _, row := range []string{"make(v)", "### v", "(wrap(v)).c", "CASE WHEN v > 0 THEN make(1) END", "c"} {
+				statements := [2]string{kind.change, "CREATE INDEX ON t (v) WHERE (" + row + ") IS NOT NULL"}
+				for first := range statements {
+					exec(t, a, `DROP SCHEMA public CASCADE; CREATE SCHEMA public; `+kind.create+`; CREATE TYPE hull AS (c core);
+						CREATE FUNCTION make(i int) RETURNS core IMMUTABLE LANGUAGE plpgsql AS 'DECLARE r core; BEGIN r.x = i; RETURN r; END';
+						CREATE FUNCTION wrap(i int) RETURNS hull IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN ROW(make(i)); END';
+						CREATE OPERATOR ### (rightarg = int, function = make);
+						CREATE TABLE t (id int PRIMARY KEY, v int, c core); INSERT INTO t VALUES (1, 1, '(1)')`)
+					exec(t, a, "BEGIN; "+statements[first])
+					second := blocked(t, b, statements[1-first])
+					exec(t, a, "COMMIT")
+					require.Regexp(t, "^(ALTER|CREATE) ", second())
+					exec(t, b, "DELETE FROM t; SET enable_seqscan = off")
+					rows, err := b.Exec(t.Context(), "SELECT v FROM t WHERE v > 0 AND ("+row+") IS NOT NULL")
+					require.NoError(t, err)
+					require.Empty(t, rows, "%q, from statement %d", statements, first)
+				}
+			}
+		}
+	})
+}
+
 // TestHarmlessSchemaRaces runs pairs of blocks that use the same object without a conflict. Both must commit.
 func TestHarmlessSchemaRaces(t *testing.T) {
 	Simulate(t, func(t *testing.T) {

@@ -44,56 +44,80 @@ func AllDependencies(d catalog.Descriptor) (deps []catalog.Dependency) {
 type use struct {
 	id     catalog.ID
 	column catalog.AttNum // 0 for the whole object
-	// inKey makes a new key on an existing column count as a new dependency. A key forbids DROP ATTRIBUTE, which a plain column allows.
-	inKey bool
+	// index is the OID of the index that has the dependency, or the table's for a partition key. So each new index counts as a new dependency,
+	// also on an existing column. A key forbids DROP ATTRIBUTE, which a plain column allows.
+	index catalog.ID
 }
 
 // allAttributes is the column of a dependency that needs a composite type exactly as it is. Even a new attribute can change the encoding of a
 // key, for example by its collation.
 const allAttributes catalog.AttNum = math.MinInt16
 
-// storedRows returns the composite types whose values a table or a type can store, at any depth.
-func storedRows(d catalog.Descriptor) (uses []use) {
-	add := func(stored *types.T, inKey bool) {
+// storedRows returns the composite types whose values a table or a type can store, at any depth. It adds those from which an index can
+// compute its entries: a new attribute changes the result of "f(x) IS NOT NULL".
+func storedRows(c *catalog.Collection, d catalog.Descriptor) (uses []use) {
+	add := func(stored *types.T, index catalog.ID) {
 		stored.ContainsFunc(func(t *types.T) bool {
 			if t.Kind == 'c' {
-				uses = append(uses, use{catalog.ID(t.OID), allAttributes, inKey})
+				uses = append(uses, use{catalog.ID(t.OID), allAttributes, index})
 			}
 			return false
 		})
 	}
-	for _, c := range columnsOf(d) {
-		if !c.Dropped {
-			add(c.Type, false)
+	for _, col := range columnsOf(d) {
+		if !col.Dropped {
+			add(col.Type, 0)
 		}
 	}
 	t, ok := d.(*catalog.Table)
 	if !ok {
 		return uses
 	}
-	addKeys := func(keys []catalog.IndexColumn) {
+	addKeys := func(keys []catalog.IndexColumn, index catalog.ID) {
 		for _, k := range keys {
-			if c := t.Column(k.Num); c != nil {
-				add(c.Type, true)
+			if col := t.Column(k.Num); col != nil {
+				add(col.Type, index)
 			} else if k.Type != nil {
-				add(k.Type, true)
+				add(k.Type, index)
 			}
 		}
 	}
 	for ix := range t.AllIndexes {
-		addKeys(ix.Columns)
+		addKeys(ix.Columns, ix.OID)
+		for _, e := range ix.Expressions() {
+			for _, input := range inputTypes(c, t, e) {
+				add(input, ix.OID)
+			}
+		}
 	}
 	if t.Partitioning != nil {
-		addKeys(t.Partitioning.Keys)
+		addKeys(t.Partitioning.Keys, t.ID)
 	}
 	return uses
 }
 
+// inputTypes returns the types of the columns of an expression over a row of t, and the user-defined types of its constants and routines.
+func inputTypes(c *catalog.Collection, t *catalog.Table, e *catalog.Expr) (list []*types.T) {
+	for _, num := range e.Columns {
+		if col := t.Column(num); col != nil {
+			list = append(list, col.Type)
+		}
+	}
+	for _, dep := range e.DependsOn {
+		for _, id := range catalog.UsedByRoutine(c, dep.ID) {
+			if typ := c.TypeByOID(types.OID(id)); typ != nil {
+				list = append(list, typ)
+			}
+		}
+	}
+	return list
+}
+
 // newDependencies returns the objects and columns that the new version of a descriptor uses, and the old version does not. was is nil for a
 // new object. The IDs may also be those of parts, such as an index or a row type, or of the objects of an extension.
-func newDependencies(was, is catalog.Descriptor) (deps []catalog.Dependency) {
+func newDependencies(c *catalog.Collection, was, is catalog.Descriptor) (deps []catalog.Dependency) {
 	usesOf := func(d catalog.Descriptor) []use {
-		uses := storedRows(d)
+		uses := storedRows(c, d)
 		ids, attributes := catalog.ReferencesAndAttributes(d)
 		for _, id := range ids {
 			uses = append(uses, use{id: id})
@@ -158,7 +182,7 @@ func (x *Txn) VerifyDependencies(start *catalog.Snapshot, changes *catalog.Chang
 				return err
 			}
 		}
-		for _, dep := range newDependencies(was, is) {
+		for _, dep := range newDependencies(x.Catalog, was, is) {
 			object, exists := x.usedObject(start, changes, dep.ID, is.Head().Database)
 			if !exists {
 				return errConflict(x.Catalog.Txn())
@@ -284,7 +308,7 @@ func (x *Txn) noNewDependents(start *catalog.Snapshot, reduced []catalog.Descrip
 		if _, own := changes.Own(h.ID); own || old != nil && old.Head().Version == h.Version {
 			continue
 		}
-		for _, dep := range newDependencies(old, d) {
+		for _, dep := range newDependencies(x.Catalog, old, d) {
 			was := ownerIn(present, dep.ID, h.Database)
 			if was == nil {
 				continue

@@ -418,7 +418,7 @@ func keepCasts(x *change.Txn, old, t *catalog.Table, column catalog.AttNum) erro
 		all = append(all, &t.Checks[i].Expr)
 	}
 	for ix := range t.AllIndexes {
-		all = append(all, expressionsOf(ix)...)
+		all = append(all, ix.Expressions()...)
 	}
 	for _, s := range t.Statistics {
 		for i := range s.Exprs {
@@ -625,7 +625,7 @@ func (a *Alteration) checkRetypedBelow(column string) (retyped []*catalog.Table,
 			return nil, err
 		}
 		for ix := range child.AllIndexes {
-			for _, e := range expressionsOf(ix) {
+			for _, e := range ix.Expressions() {
 				if !slices.Contains(e.Columns, own.Num) {
 					continue
 				}

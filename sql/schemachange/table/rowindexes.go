@@ -21,7 +21,8 @@ import (
 // AdaptRowIndexes rebuilds the indexes that compute from rows whose fields a statement has changed. It returns an error if a key
 // or a range type cannot have the new fields. The types in all descriptors must be current.
 func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
-	var reshaped, tables []catalog.ID
+	// sources are the changed types, and the routines through which an expression can get their values.
+	var sources, tables []catalog.ID
 	for was, is := range changes.All {
 		if was == nil || is == nil || was.DescKind() != is.DescKind() {
 			continue
@@ -31,22 +32,13 @@ func AdaptRowIndexes(x *change.Txn, changes *catalog.ChangeSet) error {
 		}
 		same := sameFields(definedType(was), definedType(is))
 		if !same {
-			reshaped = append(reshaped, catalog.TypeIDs(is)...)
+			for _, id := range catalog.TypeIDs(is) {
+				sources = append(sources, catalog.RoutinesUsing(x.Catalog, id)...)
+			}
 		}
 		if old, ok := was.(*catalog.Table); ok && (!same || !sameVirtual(old, is.(*catalog.Table))) {
 			tables = append(tables, old.ID)
 		}
-	}
-	// An expression can also get a row from a constant, a function or an operator.
-	sources := slices.Clone(reshaped)
-	for f := range catalog.Referring[*catalog.Function](x.Catalog, reshaped...) {
-		has := func(p catalog.FunctionParam) bool { return slices.Contains(reshaped, catalog.ID(p.Type.OID)) }
-		if slices.Contains(reshaped, catalog.ID(f.Result.OID)) || f.Result.OID == types.OIDRecord && slices.ContainsFunc(f.Params, has) {
-			sources = append(sources, f.ID)
-		}
-	}
-	for op := range catalog.Referring[*catalog.Operator](x.Catalog, sources...) {
-		sources = append(sources, op.ID)
 	}
 	usesSource := func(d catalog.Dependency) bool { return slices.Contains(sources, d.ID) }
 	for _, t := range slices.Collect(catalog.Referring[*catalog.Table](x.Catalog, slices.Concat(tables, sources)...)) {
@@ -74,7 +66,7 @@ func adaptIndexes(x *change.Txn, old, t *catalog.Table, stale func(*catalog.Expr
 		if err := checkKeyFields(x, before, ix); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(expressionsOf(ix), stale) {
+		if !slices.ContainsFunc(ix.Expressions(), stale) {
 			continue
 		}
 		if err := change.Edit(x, t.ID, func(t *catalog.Table) error { return rebuildRowIndex(x, t, t.IndexByOID(ix.OID)) }); err != nil {
@@ -160,19 +152,6 @@ func checkKeyFields(x *change.Txn, before, ix *catalog.Index) error {
 	return nil
 }
 
-// expressionsOf returns the predicate of an index, and its keys that are not columns.
-func expressionsOf(ix *catalog.Index) (list []*catalog.Expr) {
-	if ix.Predicate != nil {
-		list = append(list, ix.Predicate)
-	}
-	for _, k := range ix.Columns {
-		if k.Num == 0 && k.Expr != nil {
-			list = append(list, k.Expr)
-		}
-	}
-	return list
-}
-
 // usesReshaped reports whether e uses a column whose type has other fields than in old. The selection of a scalar field does not count.
 func usesReshaped(x *change.Txn, old, t *catalog.Table, e *catalog.Expr) (found bool) {
 	reshaped := func(n catalog.AttNum) bool { return !sameFields(old.Column(n).Type, t.Column(n).Type) }
@@ -232,7 +211,7 @@ func wholeRowExprs(t *catalog.Table) (list []*catalog.Expr) {
 		list = append(list, &t.Checks[i].Expr)
 	}
 	for ix := range t.AllIndexes {
-		list = append(list, expressionsOf(ix)...)
+		list = append(list, ix.Expressions()...)
 	}
 	return slices.DeleteFunc(list, func(e *catalog.Expr) bool { return !hasWholeRow(e) })
 }
