@@ -58,12 +58,15 @@ test-long: test-suites test-race test-shortened ## the next three
 test-suites:      ## the long suites: clusters, real processes, PostgreSQL and its clients
 	@$(MAKE) --no-print-directory -j 2 test-processes test-others
 
+# The time limit ends a suite that hangs. The suites share two cores in CI, where one can need over 40 minutes on a busy host.
+SUITE_TIMEOUT = 50m
+
 # The tests with real processes run one after the other and mostly wait, so they run beside all others.
 test-processes:
-	$(TEST) -timeout 40m ./internal/suite/crashtest
+	$(TEST) -timeout $(SUITE_TIMEOUT) ./internal/suite/crashtest
 
 test-others:
-	$(TEST) -p 3 -timeout 40m $(patsubst %,./internal/suite/%/...,$(filter-out crashtest,$(LONG_SUITES)))
+	$(TEST) -p 3 -timeout $(SUITE_TIMEOUT) $(patsubst %,./internal/suite/%/...,$(filter-out crashtest,$(LONG_SUITES)))
 
 test-race:        ## the packages below SQL with the race detector and expensive assertions
 	$(TEST) -race -tags $(TAGS),invariants -short -timeout 20m ./raftgroup/... ./kv/... ./txn/... ./pgwire/...
