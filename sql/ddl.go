@@ -419,7 +419,10 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 
 // Maintain is for change.Session.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
-	return d.state.Maintain(owner, fn)
+	if owner == d.state.UserID {
+		return d.state.Maintain(owner, fn)
+	}
+	return d.state.Maintain(owner, func() error { return d.With(change.MaintenanceSettings, fn) })
 }
 
 // TempFile is for change.Session.
@@ -488,7 +491,7 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, resu
 		return err
 	}
 	if t.Materialized() {
-		return d.Maintain(t.OwnerID(), func() error { return d.With(change.MaintenanceSettings, fill) })
+		return d.state.Maintain(t.OwnerID(), func() error { return d.With(change.MaintenanceSettings, fill) })
 	}
 	return fill()
 }
@@ -507,7 +510,7 @@ func (d *ddl) beginFill(table catalog.ID) (end func()) {
 func (d *ddl) Fire(t *catalog.Table, g *catalog.Trigger, event catalog.TriggerType) error {
 	defer d.permitChanges()()
 	if d.state.Args.Subscriber {
-		return d.Maintain(t.OwnerID(), func() error { return d.fire(t, g, event) })
+		return d.state.Maintain(t.OwnerID(), func() error { return d.fire(t, g, event) })
 	}
 	return d.fire(t, g, event)
 }

@@ -123,6 +123,10 @@ create operator ### (rightarg = int, function = grown_of);
 create function grown_out(i int, out g grown, out n int) immutable language plpgsql as 'begin g.x = i; end';
 create index on by_function (id, v) where (### v) is not null;
 create index on by_constant (id, v) where (grown_out(v)).g is not null;
+create function by_default(i int, g grown default null) returns text immutable language plpgsql as 'begin g.x = i; return g::text; end';
+create function by_body(i int) returns text immutable return grown_of(i)::text;
+create index on by_function (by_default(v));
+create index on by_constant (by_body(v));
 alter type grown add attribute y int;
 delete from by_function;
 delete from by_constant;
@@ -131,6 +135,8 @@ select v from by_function where (### v) is not null and id > 0;
 select v from by_constant where (grown_out(v)).g is not null and id > 0;
 select v from by_function where grown_of(v) is not null and v > 0;
 select v from by_constant where (case when v > 0 then '(1,)'::grown end) is not null and v > 0;
+select count(*) from by_function where by_default(v) > '';
+select count(*) from by_constant where by_body(v) > '';
 reset enable_seqscan;
 
 -- A parameter keeps the collation of its domain.

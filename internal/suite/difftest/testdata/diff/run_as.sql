@@ -384,3 +384,27 @@ reset role;
 set client_min_messages = warning;
 drop schema ras, ras_more cascade;
 drop role ras_eve, ras_bob;
+
+-- A change of a type rebuilds the indexes of other roles. The search path of the type's owner must not choose what their code calls.
+create role ra_intruder;
+create schema trap authorization ra_intruder;
+set role ra_intruder;
+create type trap.shape as (a int);
+create table trap.rows (a int);
+create domain trap.part as int;
+create function trap.lower(text) returns text language plpgsql as $$begin raise 'runs as %', current_user; end$$;
+reset role;
+create type with_part as (a int, b trap.part);
+create function lowered(x anyelement) returns text immutable language plpgsql as $$begin return lower(x::text); end$$;
+create table victim (a trap.shape, b trap.rows, c with_part);
+create index on victim (lowered(a), lowered(b), lowered(c));
+insert into victim values (row(1), row(1), row(1, 1));
+set role ra_intruder;
+set search_path = trap, pg_catalog, public;
+alter type trap.shape add attribute b int;
+alter table trap.rows add b int;
+drop domain trap.part cascade;
+reset search_path;
+reset role;
+drop owned by ra_intruder cascade;
+drop role ra_intruder;
