@@ -676,7 +676,8 @@ func NewFieldSelect(arg Expr, name string) (Expr, error) {
 	t := arg.Type()
 	for i, f := range t.Fields {
 		if f.Name == name {
-			if row, ok := arg.(*RowExpr); ok {
+			// The attribute of a named type has its own collation, whichever the value had.
+			if row, ok := arg.(*RowExpr); ok && (t.OID == types.OIDRecord || row.OfColumns || f.Type.CollationOf() == 0) {
 				return row.Fields[i], nil
 			}
 			return &FieldSelect{Arg: arg, Index: i, T: f.Type, Name: name}, nil

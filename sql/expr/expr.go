@@ -221,6 +221,8 @@ type RowExpr struct {
 	T      *types.T
 	// Converted is the composite type to which Coerce has converted the row, or nil. Stored expressions need it.
 	Converted *types.T
+	// OfColumns says that the fields are the columns of a relation, so they have the collations that T declares.
+	OfColumns bool
 }
 
 // Subscript is an array element or slice, a jsonb member, or a part of an extension's value.

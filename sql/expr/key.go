@@ -38,13 +38,29 @@ var unprintable atomic.Uint64
 // keySettings are the settings with which Key prints constants.
 var keySettings = types.DefaultSettings()
 
+// writeTypeKey writes a type. The OID of an anonymous record does not tell the names of its fields, which functions such as to_json use.
+func writeTypeKey(b *strings.Builder, t *types.T) {
+	fmt.Fprintf(b, "%d.%d", t.OID, t.Typmod)
+	if t.OID == types.OIDRecord {
+		for _, f := range t.Fields {
+			fmt.Fprintf(b, "%q", f.Name)
+		}
+	}
+}
+
 // writeConstKey writes the type and the value of a constant.
 func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
 	if d.IsNull() {
 		fmt.Fprintf(b, "#%d.%d-", t.OID, t.Typmod)
 		return
 	}
-	text, err := types.AppendLongText(nil, t, d, keySettings)
+	var text []byte
+	var err error
+	if t.OID == types.OIDRecord || t.Elem != nil && t.Elem.OID == types.OIDRecord {
+		text = types.AppendInternal(nil, types.ByOID(t.OID), d) // the text would lack the names and types of the fields
+	} else {
+		text, err = types.AppendLongText(nil, t, d, keySettings)
+	}
 	switch {
 	case err != nil: // the text is incomplete, so the key must equal no other
 		fmt.Fprintf(b, "#%d.%d!%d", t.OID, t.Typmod, unprintable.Add(1))
@@ -77,14 +93,27 @@ func (e *OuterRef) WriteOwnKey(b *strings.Builder) { fmt.Fprintf(b, "^%d.%d", e.
 func (e *Param) WriteOwnKey(b *strings.Builder) { fmt.Fprintf(b, "$%d", e.N) }
 
 // WriteOwnKey implements Expr.
-func (e *Call) WriteOwnKey(b *strings.Builder) { writeFunctionKey(b, e.Fn, e.Collation) }
+func (e *Call) WriteOwnKey(b *strings.Builder) {
+	writeFunctionKey(b, e.Fn, e.Collation)
+	if e.Variadic {
+		b.WriteByte('V')
+	}
+}
 
 // WriteOwnKey implements Expr.
 func (e *Cast) WriteOwnKey(b *strings.Builder) {
-	fmt.Fprintf(b, "::%d.%d", e.T.OID, e.T.Typmod)
+	b.WriteString("::")
+	writeTypeKey(b, e.T)
+	if e.explicit && e.T.ContainsFunc(hasLengthLimit) { // an explicit cast cuts a long value, and an assignment refuses it
+		b.WriteByte('E')
+	}
 	if e.Collation != 0 {
 		fmt.Fprintf(b, "C%d", e.Collation)
 	}
+}
+
+func hasLengthLimit(t *types.T) bool {
+	return t.Typmod >= 0 && (t.Category == types.CatString || t.Category == types.CatBitString)
 }
 
 // WriteOwnKey implements Expr.
@@ -161,4 +190,7 @@ func (e *CaseOperand) WriteOwnKey(b *strings.Builder) { b.WriteString("CaseOpera
 func (e *Coalesce) WriteOwnKey(b *strings.Builder) { b.WriteString("Coalesce") }
 
 // WriteOwnKey implements Expr.
-func (e *RowExpr) WriteOwnKey(b *strings.Builder) { b.WriteString("RowExpr") }
+func (e *RowExpr) WriteOwnKey(b *strings.Builder) {
+	b.WriteString("RowExpr")
+	writeTypeKey(b, e.T)
+}

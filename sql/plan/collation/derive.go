@@ -377,7 +377,11 @@ func (c *collations) of(e expr.Expr) collation {
 		return implicitOf(t)
 	case *expr.RowExpr:
 		fields := lists.Map(e.Fields, c.of)
-		if s := ofRecord(fields); isAnonymous(t) && s.fields != nil {
+		s := ofRecord(fields)
+		if In(t) { // a column can replace the collation of its domain by the default
+			s.fields = fields
+		}
+		if isAnonymous(t) && s.fields != nil {
 			if c.err = cmp.Or(c.err, types.CheckNestedFields(s.nested)); c.err == nil {
 				return s
 			}
