@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -14,12 +15,12 @@ import (
 // A spillRun is a sequence of rows in a temporary file. The file has no name once it is open. The format of a row is its columns
 // one after the other:
 //
-//	+--------+----------------------------+
-//	| tag u8 | 0: NULL, nothing           |
-//	|        | 1: int or float, 8 bytes LE|
-//	|        | 2: bytes, uvarint length   |
-//	|        | 3: binary form of the type |
-//	+--------+----------------------------+
+//	+--------+-------------------------------------------+
+//	| tag u8 | 0: NULL, nothing                          |
+//	|        | 1: int or float, 8 bytes LE               |
+//	|        | 2: uvarint length, bytes                  |
+//	|        | 3: uvarint length, types.AppendInternal   |
+//	+--------+-------------------------------------------+
 //
 // The format has no version, because a file lives only for one statement in one process. A run is written completely before it is
 // read.
@@ -37,7 +38,7 @@ const (
 	spillNull byte = iota
 	spillWord
 	spillBytes
-	spillBinary
+	spillInternal
 )
 
 // newSpillRun creates an empty file. Use a small buffer if there are many files.
@@ -96,8 +97,8 @@ func appendSpilled(buf []byte, v *types.Vec, i int) []byte {
 		buf = binary.AppendUvarint(append(buf, spillBytes), uint64(len(v.Bytes[i])))
 		return longbytes.Append(buf, v.Bytes[i])
 	}
-	body := types.AppendBinary(nil, v.T, v.Get(i))
-	buf = binary.AppendUvarint(append(buf, spillBinary), uint64(len(body)))
+	body := types.AppendInternal(nil, v.T, v.Get(i))
+	buf = binary.AppendUvarint(append(buf, spillInternal), uint64(len(body)))
 	return longbytes.Append(buf, body)
 }
 
@@ -157,11 +158,10 @@ func (r *spillRun) append(b *types.Batch, s *types.Settings) (ok bool, err error
 				v.AppendBytes(body)
 				continue
 			}
-			d, err := types.ParseBinary(v.T, body, s)
-			if err != nil {
-				return false, err
+			in := unpack.NewReader(body, run.ErrMalformed)
+			if v.Append(types.ReadInternal(&in, v.T, s)); in.Err() != nil {
+				return false, in.Err()
 			}
-			v.Append(d)
 		}
 	}
 	b.N++

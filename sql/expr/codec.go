@@ -365,18 +365,12 @@ func (d *Decoder) datum(t *types.T) types.Datum {
 	if d.in.Err() != nil {
 		return types.Null
 	}
-	v, err := ParseEncoded(t.WithTypmod(-1), b, d.s)
+	if t.Category == types.CatString { // the text may be the sort key of a collation, which is not UTF-8
+		return types.NewBytesOf(t.Family, b).Clone()
+	}
+	v, err := types.ParseBinary(t.WithTypmod(-1), b, d.s)
 	d.in.Fail(err)
 	return v.Clone()
-}
-
-// ParseEncoded is like types.ParseBinary, for values that a node has encoded. It does not check the encoding of a text, which may be
-// the sort key of a collation.
-func ParseEncoded(t *types.T, b []byte, s *types.Settings) (types.Datum, error) {
-	if t.Category == types.CatString {
-		return types.NewBytesOf(t.Family, b), nil
-	}
-	return types.ParseBinary(t, b, s)
 }
 
 // Exprs reads a list of expressions.

@@ -22,7 +22,7 @@ import (
 const (
 	// version is the version of the request format, and the first byte of each request. A node answers a request of another version with an
 	// empty message.
-	version = 4
+	version = 5
 	// payloadBytesMax limits the size of a request, and the estimated size of the rows in an answer. If a result is expected to be larger,
 	// the gateway reads the tables itself, in pages.
 	payloadBytesMax = 4 << 20

@@ -289,9 +289,7 @@ func appendArrayBinary(dst []byte, t *T, a *Array, enc *textEncoder) []byte {
 	return dst
 }
 
-// AppendSized appends a value after its length. The length of NULL is -1.
-func AppendSized(dst []byte, t *T, d Datum) []byte { return appendSized(dst, t, d, nil) }
-
+// appendSized appends a value after its length. The length of NULL is -1.
 func appendSized(dst []byte, t *T, d Datum, e *textEncoder) []byte {
 	if d.IsNull() {
 		return be.AppendUint32(dst, math.MaxUint32)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/kv/unpack"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -15,9 +16,7 @@ import (
 //
 //	flag u8: NULLs | [bitmap, a bit per value, low first] | values
 //
-// Integers and booleans are varints, and floats have 8 bytes. Other values are preceded by their length as a uvarint. Strings and
-// other values that a Vec holds as bytes are copied. The rest are in the binary form of their type. A NULL takes no space among
-// the values.
+// The values have the form of types.AppendInternal. A NULL takes no space among them.
 func AppendVec(dst []byte, v *types.Vec, b *types.Batch) []byte {
 	n := b.Len()
 	dst = append(dst, 0)
@@ -39,17 +38,16 @@ func AppendVec(dst []byte, v *types.Vec, b *types.Batch) []byte {
 		if v.IsNull(i) {
 			continue
 		}
-		switch v.T.Family {
+		switch v.T.Family { // the common cases need no Datum
 		case types.FamInt, types.FamBool:
 			dst = binary.AppendVarint(dst, v.Ints[i])
 		case types.FamFloat:
-			dst = binary.LittleEndian.AppendUint64(dst, math.Float64bits(v.Floats[i]))
+			dst = binary.BigEndian.AppendUint64(dst, math.Float64bits(v.Floats[i]))
 		case types.FamString, types.FamBpchar, types.FamJSONB, types.FamInet, types.FamCitext:
 			dst = binary.AppendUvarint(dst, uint64(len(v.Bytes[i])))
 			dst = longbytes.Append(dst, v.Bytes[i])
 		default:
-			body := types.AppendBinary(nil, v.T, v.Get(i))
-			dst = longbytes.Append(binary.AppendUvarint(dst, uint64(len(body))), body)
+			dst = types.AppendInternal(dst, v.T, v.Get(i))
 		}
 	}
 	return dst
@@ -61,56 +59,30 @@ func ReadVec(src []byte, v *types.Vec, n int, s *types.Settings) ([]byte, error)
 	if len(src) == 0 || n > types.BatchSize {
 		return nil, ErrMalformed
 	}
+	in := unpack.NewReader(src[1:], ErrMalformed)
 	var nulls []byte
-	hasNulls := src[0] != 0
-	src = src[1:]
-	if hasNulls {
-		k := (n + 7) / 8
-		if len(src) < k {
-			return nil, ErrMalformed
-		}
-		nulls, src = src[:k], src[k:]
+	if src[0] != 0 {
+		nulls = in.Take((n + 7) / 8)
 	}
 	v.Resize(n)
 	t := v.T.WithTypmod(-1)
-	for i := range n {
-		if hasNulls && nulls[i/8]&(1<<(i%8)) != 0 {
+	for i := 0; i < n && in.Err() == nil; i++ {
+		if nulls != nil && nulls[i/8]&(1<<(i%8)) != 0 {
 			v.SetNull(i)
 			continue
 		}
 		switch v.T.Family {
 		case types.FamInt, types.FamBool:
-			x, k := binary.Varint(src)
-			if k <= 0 {
-				return nil, ErrMalformed
-			}
-			v.Ints[i], src = x, src[k:]
-			continue
+			v.Ints[i] = in.Varint()
 		case types.FamFloat:
-			if len(src) < 8 {
-				return nil, ErrMalformed
-			}
-			v.Floats[i], src = math.Float64frombits(binary.LittleEndian.Uint64(src)), src[8:]
-			continue
-		}
-		size, k := binary.Uvarint(src)
-		if k <= 0 || size > uint64(len(src)-k) {
-			return nil, ErrMalformed
-		}
-		body := src[k : k+int(size) : k+int(size)]
-		src = src[k+int(size):]
-		switch v.T.Family {
+			v.Floats[i] = math.Float64frombits(in.Uint(8))
 		case types.FamString, types.FamBpchar, types.FamJSONB, types.FamInet, types.FamCitext:
-			v.Bytes[i] = body
+			v.Bytes[i] = in.Bytes()
 		default:
-			d, err := types.ParseBinary(t, body, s)
-			if err != nil {
-				return nil, err
-			}
-			v.Set(i, d)
+			v.Set(i, types.ReadInternal(&in, t, s))
 		}
 	}
-	return src, nil
+	return in.Rest(), in.Err()
 }
 
 // RowSize returns the memory of a row in bytes.

@@ -35,7 +35,7 @@ import (
 //
 // "rows removed" is the number of rows since the last result that did not satisfy the conditions.
 const (
-	programVersion = 1
+	programVersion = 2
 
 	resultRows    byte = 1
 	resultGroups  byte = 2

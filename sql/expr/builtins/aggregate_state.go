@@ -15,7 +15,7 @@ import (
 //	integer  8 bytes, big-endian
 //	flag     1 byte, 0 or 1
 //	text     4 bytes length, bytes
-//	datum    4 bytes length (-1: NULL), the binary form of its type
+//	datum    as by types.AppendElement
 //
 // Each aggregate defines the order. The bytes contain no types, because sender and receiver run the same plan.
 
@@ -51,20 +51,7 @@ func (r *partialReader) numeric(parse func(string) (types.Numeric, error)) types
 }
 
 func (r *partialReader) datum(ec *ctx, t *types.T) datum {
-	n := r.Int32()
-	if n == -1 {
-		return null
-	}
-	b := r.Take(n)
-	if r.Err() != nil {
-		return null
-	}
-	d, err := expr.ParseEncoded(t, b, ec.Settings)
-	if err != nil {
-		r.Fail(err)
-		return null
-	}
-	return d
+	return types.ReadElement(&r.Reader, t, ec.Settings)
 }
 
 // end returns the bytes after the state, or the first error.

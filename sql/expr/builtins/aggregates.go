@@ -499,9 +499,9 @@ func (s *extremeState) Size() int64 {
 
 func (s *extremeState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 	if s.t.ContainsFunc(func(t *types.T) bool { return t.OID == types.OIDRecord }) {
-		return dst, false // an anonymous record has no input
+		return dst, false // the fields of an anonymous record may have types that only the catalog knows
 	}
-	return types.AppendSized(dst, s.t, s.best[g]), true
+	return types.AppendElement(dst, s.t, s.best[g]), true
 }
 
 func (s *extremeState) MergePartial(ec *ctx, g int, src []byte) ([]byte, error) {

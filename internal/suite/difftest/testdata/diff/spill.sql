@@ -39,4 +39,14 @@ insert into parted select least(id / 7000, id / 13990 * id), id, k, case when m 
 select count(*), count(distinct s), count(distinct s collate spill_ci), sum(distinct k), count(distinct (k, s)) filter (where id > 9) from parted group by {keys} order by 1, 4;
 select md5(string_agg(distinct s, ',' order by s desc)), md5(json_agg((k, s, 'x') order by id desc)::text), mode() within group (order by k) from parted group by {keys} order by 1;
 select percentile_cont(array[0, 0.333, null, 1]) within group (order by k), percentile_disc(0.7) within group (order by s desc), percentile_disc(null::float8) within group (order by k) from parted group by {keys} order by 1, 2;
+-- Values that the binary form of the protocol cannot restore: sort keys inside of arrays and records, and the names of fields.
+create function named(i int) returns record language plpgsql as $$declare r record; begin select i as a, array[row(i, 'x')] as b into r; return r; end$$;
+create domain word as text;
+create table tagged as select id, array[s collate "und-x-icu"] as tags, s collate "und-x-icu" as s, array[s]::word[] as words from other;
+-- @each key = tags | row(s, id) | array[row(s, 1)]
+select md5(string_agg(id::text, ',' order by {key}, id)), count(distinct {key}), max(tags) from tagged;
+select md5(string_agg(id || words::text, ',')) from (select * from tagged order by {key}, id offset 0) q;
+select md5(json_agg(named(id) order by s, id)::text) from other;
+with recursive w (n, z) as (select 1, q from (select id, s from other) q union all select n + 1, z from w where n < 2)
+select count(*) filter (where to_jsonb(z) ? 'id') from w;
 reset work_mem;
