@@ -344,7 +344,8 @@ func (s *Session) conform(text string) (string, error) {
 	return standard, nil
 }
 
-// query parses and runs the statements of a simple query, after beginStatement. Parsing is part of the first statement.
+// query parses and runs the statements of a simple query, after beginStatement. Parsing is part of the first statement. The caller finishes
+// the last one, so that its timeout also limits the rollback after an error.
 func (s *Session) query(text string) error {
 	statements, err := s.planner.Parse(text)
 	if err != nil {
@@ -371,6 +372,7 @@ func (s *Session) query(text string) error {
 		if i == len(statements) {
 			return nil
 		}
+		s.state.Ctx.Finish()
 		s.beginStatement()
 	}
 }
@@ -437,7 +439,6 @@ func (s *Session) ReserveMessage(n int) error { return s.state.Memory.Message.Re
 // runSimple runs one statement of a simple query, after beginStatement. alone means that the message has no other statement, and
 // last that no statement follows.
 func (s *Session) runSimple(st *parser.Statement, alone, last bool) error {
-	defer s.state.Ctx.Finish()
 	s.recorder.NameTrace(st.AST, alone, nil) // planning can fail
 	if err := admit(s.state, st.AST); err != nil {
 		return err
