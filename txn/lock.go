@@ -116,8 +116,9 @@ func (r *reading) catchUp(ctx context.Context, ts hlc.Timestamp, key []byte, pro
 // a commit, so an earlier holder that has lost one cannot get it back (locktable.Memory).
 //
 // Like RollbackTo, Unlock continues briefly after ctx has ended. If a leaseholder does not answer, Unlock returns an error, and the locks are
-// released in the background. The transaction must then not lock a fully released key again. Any further lock can leave the other keys with
-// their stronger locks, because the leaseholder ignores a request that a later one has overtaken (locktable.Table.ReleaseSince).
+// released in the background. The transaction must then never lock a fully released key again, because the request can arrive late. The
+// caller should also call Unlock again later. The background attempt may fail too, and the leaseholder ignores a downgrade that a later
+// request has overtaken (locktable.Table.ReleaseSince).
 func (t *Txn) Unlock(ctx context.Context, keep map[string]uint32) error {
 	if t.status != statusOpen {
 		return ErrFinished
@@ -252,23 +253,29 @@ func unlockFailed(ctx context.Context, t *Txn, b *kv.Batch, err error) {
 	lock, refused := errors.AsType[*kv.LockNotAvailableError](err)
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	scans := b.Ops[0].Kind == kv.OpScan
-	if ended := deadlock || refused && (lock.TimedOut || scans) || ctx.Err() != nil; ended {
+	switch {
+	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // even the last lock may have been granted at this moment
+		unlockBriefly(ctx, t, undoLocks(b))
+	case deadlock || refused && (lock.TimedOut || scans):
 		unlockBatch(ctx, t, b)
 	}
 }
 
-// unlockBatch releases the locks that a failed batch may have taken.
+// unlockBatch releases the locks that a batch may have taken before one was refused.
 func unlockBatch(ctx context.Context, t *Txn, b *kv.Batch) {
-	if len(b.Ops) == 1 && b.Ops[0].Kind != kv.OpScan {
-		return
+	if len(b.Ops) > 1 || b.Ops[0].Kind == kv.OpScan {
+		unlockBriefly(ctx, t, undoLocks(b))
 	}
-	var ops []kv.Op
+}
+
+// undoLocks returns the operations that release the locks of a batch.
+func undoLocks(b *kv.Batch) (ops []kv.Op) {
 	for i := range b.Ops {
 		if o := &b.Ops[i]; o.Lock != kv.LockNone && o.Seq != 0 {
 			ops = append(ops, kv.Op{Kind: kv.OpUnlock, Key: o.Key, EndKey: o.EndKey, UnlockFrom: o.Seq})
 		}
 	}
-	unlockBriefly(ctx, t, ops)
+	return ops
 }
 
 // unlockBriefly makes one quick attempt to release some of the transaction's locks, by sending the OpUnlocks in ops. It tries even if ctx

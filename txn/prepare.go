@@ -227,6 +227,8 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			lost = err
 		case lost != nil && !kv.IsLate(err):
 			return lost // the earlier attempt may have succeeded, and the record may be gone for this reason
+		case !commit && unanswered(err): // the sender does not report a lost answer to an abort, because it may repeat one
+			return &kv.AmbiguousError{Cause: err}
 		default:
 			return err
 		}
@@ -249,3 +251,9 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 
 // concludeWait limits how long a client waits for the release of its row locks after a commit, a rollback or a cancellation.
 const concludeWait = time.Second
+
+// unanswered reports whether a request has failed because its sender has stopped waiting.
+func unanswered(err error) bool {
+	_, unavailable := errors.AsType[*kv.UnavailableError](err)
+	return unavailable || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}

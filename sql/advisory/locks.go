@@ -2,6 +2,7 @@ package advisory
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -105,6 +106,10 @@ type holder struct {
 	locks int
 	// dropped has the keys whose locks the next call of free releases. The value is 0, or heldLock.sharedAt if a shared lock stays.
 	dropped map[string]uint32
+	// stalled means that the release of dropped has failed. It is repeated with the next change of dropped, or while the session is idle.
+	stalled bool
+	// retired means that the holder takes no new keys. A request that has failed can still arrive, and would release such a key again.
+	retired bool
 	// lost means that another session may have acquired one of its locks.
 	lost bool
 }
@@ -114,7 +119,7 @@ func (h *holder) drop(key keys.Key, sharedAt uint32) {
 	if h.dropped == nil {
 		h.dropped = map[string]uint32{}
 	}
-	h.dropped[string(key)] = sharedAt
+	h.dropped[string(key)], h.stalled = sharedAt, false
 }
 
 // grant is one acquisition of an advisory lock.
@@ -134,10 +139,9 @@ type Locks struct {
 	// held has the exclusive and the shared locks. mu protects it, because other goroutines read it.
 	held [2]map[lockID]*heldLock
 	mu   sync.Mutex
-	// holders are the transactions that hold the locks. New locks use the last of these transactions, if open is true.
+	// holders are the transactions that hold the locks. New locks use the last one, unless it is retired.
 	// There are several only if a leaseholder did not answer when a lock was released.
 	holders []*holder
-	open    bool
 	idle    idleCheck
 	// recent are the session-level locks that the running statement has acquired.
 	recent []grant
@@ -211,42 +215,70 @@ func (ls *Locks) grant(ctx context.Context, key lockID, mode int, try bool) (*he
 	if mode == shared {
 		strength = kv.LockKeyShare
 	}
+	encoded := key.encode(ls.state.Database)
 	var h *holder
 	var sharedAt uint32
 	if other != nil {
-		h, sharedAt = other.holder, other.holder.txn.Meta().Seq
+		h = other.holder
+		sharedAt = cmp.Or(h.dropped[string(encoded)], h.txn.Meta().Seq) // after a failed downgrade, the key may still be exclusive
 	} else {
+		if err := ls.releaseStalled(ctx, encoded); err != nil {
+			return nil, err
+		}
 		h = ls.openHolder()
 		h.locks++
 	}
 	h.txn.SetLockTimeout(ls.state.Vars.Timeouts.Lock)
 	h.txn.SetSiblings(ls.heldUp(h))
-	ok, err := obtain(ctx, h.txn, key.encode(ls.state.Database), strength, try)
+	ok, err := obtain(ctx, h.txn, encoded, strength, try)
 	taken := ok || err != nil // a request that was cancelled may still have got the lock
 	token := int64(0)
 	if ok && err == nil {
 		token, ok, err = ls.noteGrant(ctx, h.txn, key, mode, try)
 	}
 	if ok && err == nil {
+		delete(h.dropped, string(encoded))
 		return &heldLock{holder: h, token: token, sharedAt: sharedAt}, nil
 	}
 	if other == nil {
 		h.locks--
-		if taken {
-			h.drop(key.encode(ls.state.Database), 0)
-		}
-		ls.free()
 	}
+	if taken {
+		h.drop(encoded, sharedAt)
+	}
+	ls.free()
 	return nil, err
+}
+
+// releaseStalled repeats a failed release of a key. The session would otherwise wait for its own earlier lock.
+func (ls *Locks) releaseStalled(ctx context.Context, key keys.Key) error {
+	for _, h := range ls.holders {
+		if _, listed := h.dropped[string(key)]; listed {
+			return h.release(ctx)
+		}
+	}
+	return nil
+}
+
+// release releases the dropped locks.
+func (h *holder) release(ctx context.Context) error {
+	if len(h.dropped) > 0 && h.txn.Open() {
+		if err := h.txn.Unlock(ctx, h.dropped); err != nil {
+			h.stalled, h.retired = true, true
+			return err
+		}
+	}
+	h.dropped, h.stalled = nil, false
+	return nil
 }
 
 // openHolder returns the transaction for new locks.
 func (ls *Locks) openHolder() *holder {
-	if n := len(ls.holders); n > 0 && ls.open && ls.holders[n-1].txn.Open() {
+	if n := len(ls.holders); n > 0 && !ls.holders[n-1].retired && ls.holders[n-1].txn.Open() {
 		return ls.holders[n-1]
 	}
 	h := &holder{txn: ls.state.Node.DB.Begin(txn.Options{Name: "advisory lock", Session: ls.state.ID, Isolation: kv.ReadCommitted})}
-	ls.holders, ls.open = append(ls.holders, h), true
+	ls.holders = append(ls.holders, h)
 	ls.holdersChanged()
 	return h
 }
@@ -256,10 +288,10 @@ func (ls *Locks) free() {
 	for i := len(ls.holders) - 1; i >= 0; i-- {
 		h := ls.holders[i]
 		// Even the last locks need Unlock. After a rollback, the leaseholder would not remember that this session has had them.
-		if len(h.dropped) > 0 && h.txn.Unlock(ls.state.Ctx, h.dropped) != nil && i == len(ls.holders)-1 {
-			ls.open = false // new locks must not interfere with the release in the background
+		if !h.stalled {
+			_ = h.release(ls.state.Ctx) // CheckIdle tries again
 		}
-		if h.dropped = nil; h.locks == 0 {
+		if h.locks == 0 {
 			ls.holders = slices.Delete(ls.holders, i, i+1)
 			ls.holdersChanged()
 			h.txn.Rollback(ls.state.Ctx)

@@ -31,7 +31,7 @@ func (ls *Locks) Verify(ctx context.Context) (deadline hlc.Timestamp, err error)
 		}
 		until, err := h.txn.VerifyLocks(ctx)
 		if txn.Retryable(err) || !h.txn.Open() {
-			h.lost, ls.open = true, false
+			h.lost, h.retired = true, true
 			return 0, ls.reportLoss(h)
 		}
 		if err != nil {
@@ -82,12 +82,16 @@ func (ls *Locks) scheduleIdleCheck() {
 }
 
 // CheckIdle verifies the locks regularly while the session waits for its client. So a client that holds a lock to be the leader of its group
-// learns of a loss even if it never writes.
+// learns of a loss even if it never writes. CheckIdle also repeats the releases that have failed.
 func (ls *Locks) CheckIdle() {
 	if c := &ls.idle; c.timer != nil && c.due.Swap(false) {
 		ctx, cancel := context.WithTimeout(context.Background(), idleCheckInterval)
 		defer cancel()
-		_, _ = ls.Verify(ctx) // the next commit reports the error
+		if _, err := ls.Verify(ctx); err == nil { // the next commit reports the error
+			for _, h := range ls.holders {
+				_ = h.release(ctx)
+			}
+		}
 		c.timer.Reset(idleCheckInterval)
 	}
 }

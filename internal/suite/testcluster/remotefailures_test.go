@@ -310,6 +310,93 @@ func TestAdvisoryLockIsSharedAgainAfterTimeout(t *testing.T) {
 	})
 }
 
+// TestTimeoutAtEachStepOfLock lets statement_timeout expire at each millisecond of a locking read. The request may have got its lock, which
+// ROLLBACK TO must not leave behind. The same holds for the exclusive mode of an advisory lock that the session holds in shared mode.
+func TestTimeoutAtEachStepOfLock(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", nil)
+		other := connect(t, c, 2)
+		c.Net.SetDelay(2*time.Millisecond, 0)
+		exec(t, s, "SET spanlite.remote_execution = off; SELECT pg_advisory_lock_shared(7)")
+		exec(t, other, "SET lock_timeout = 1000")
+		for lock, probe := range map[string]string{
+			"SELECT FROM t WHERE id = 1 FOR UPDATE": "SELECT FROM t WHERE id = 1 FOR UPDATE",
+			"SELECT pg_advisory_xact_lock(7)":       "SELECT pg_advisory_xact_lock_shared(7)",
+		} {
+			for timeout := 1; timeout <= 12; timeout++ {
+				exec(t, s, fmt.Sprintf("BEGIN; SAVEPOINT s; SET LOCAL statement_timeout = %d", timeout))
+				if _, err := s.Exec(t.Context(), lock); err != nil {
+					exec(t, s, "ROLLBACK TO s")
+					_, err := other.Exec(t.Context(), probe)
+					require.NoError(t, err, "%s, after %d ms", lock, timeout)
+				}
+				exec(t, s, "ROLLBACK")
+			}
+		}
+	})
+}
+
+// TestTimeoutAtEachStepOfRollbackPrepared checks that an ordinary error means that the transaction is still prepared.
+func TestTimeoutAtEachStepOfRollbackPrepared(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
+		exec(t, s, "ALTER SYSTEM SET max_prepared_transactions = 100")
+		other := connect(t, c, 2)
+		c.Net.SetDelay(2*time.Millisecond, 0)
+		for timeout := 1; timeout <= 30; timeout++ {
+			exec(t, s, fmt.Sprintf("BEGIN; INSERT INTO t VALUES (%d); PREPARE TRANSACTION '%[1]d'", timeout))
+			exec(t, s, fmt.Sprintf("SET statement_timeout = %d", timeout))
+			_, err := s.Exec(t.Context(), fmt.Sprintf("ROLLBACK PREPARED '%d'", timeout))
+			exec(t, s, "RESET statement_timeout")
+			if err != nil && SQLState(err) != "40003" {
+				exec(t, other, "SELECT pg_sleep(0.1)")
+				exec(t, other, fmt.Sprintf("COMMIT PREPARED '%d'", timeout))
+			}
+		}
+	})
+}
+
+// TestErrorWithoutQuorum checks that statement_timeout also limits the rollback that follows an ordinary error.
+func TestErrorWithoutQuorum(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)", nil)
+		exec(t, s, "SET statement_timeout = 500; BEGIN; SELECT FROM t FOR UPDATE")
+		c.Partition(1)
+		began := time.Now()
+		_, err := s.Exec(t.Context(), "SELECT 1 / 0")
+		require.Equal(t, "22012", SQLState(err))
+		require.Less(t, time.Since(began), 3*time.Second)
+		c.Heal()
+	})
+}
+
+// TestAdvisoryLocksAfterFailedRelease goes on with other locks while a release is pending in the background. They must neither cancel the
+// release, nor be its victims.
+func TestAdvisoryLocksAfterFailedRelease(t *testing.T) {
+	for _, tc := range []struct{ before, after, free string }{
+		{"pg_advisory_lock(6), pg_advisory_lock(7)", "pg_advisory_lock(8), pg_advisory_unlock(8), pg_advisory_lock(7)", "f"},
+		{"pg_advisory_lock_shared(7), pg_advisory_lock_shared(8), pg_advisory_lock(7)", "pg_advisory_lock(8)", "t"},
+		{"pg_advisory_lock_shared(7), pg_advisory_lock(7)", "pg_advisory_lock(7), pg_advisory_unlock(7)", "t"},
+		{"pg_advisory_lock_shared(7), pg_advisory_lock(7)", "pg_advisory_lock(7)", "f"},
+	} {
+		// After the shorter outage, the attempt in the background is about to be repeated. After the longer one, it has given up.
+		for _, outage := range []time.Duration{3 * time.Second, 14 * time.Second} {
+			Simulate(t, func(t *testing.T) {
+				c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
+				exec(t, s, "SELECT "+tc.before+"; SET statement_timeout = 10")
+				c.Partition(1)
+				_, _ = s.Exec(t.Context(), "SELECT pg_advisory_unlock(7)") // the lock is released later, so both results are right
+				time.Sleep(outage)
+				c.Heal()
+				exec(t, s, "RESET statement_timeout")
+				exec(t, s, "SELECT "+tc.after)
+				time.Sleep(5 * time.Second)
+				require.Equal(t, [][]string{{tc.free}}, exec(t, connect(t, c, 3), "SELECT pg_try_advisory_lock_shared(7)"), "%v, %s", tc, outage)
+			})
+		}
+	}
+}
+
 // TestAdvisoryLockIsSharedAgainAfterOutage gives up the exclusive mode of a lock while its range does not answer.
 func TestAdvisoryLockIsSharedAgainAfterOutage(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
