@@ -31,6 +31,13 @@ type leaseholder struct {
 	mu       sync.Mutex
 	locks    map[heldKey]kv.LockStrength
 	counters map[string]int64
+	// While delaysUnlocks is true, requests that release locks fail, and are kept in delayed.
+	delaysUnlocks bool
+	delayed       []*kv.Batch
+}
+
+func newLeaseholder() *leaseholder {
+	return &leaseholder{locks: map[heldKey]kv.LockStrength{}, counters: map[string]int64{}}
 }
 
 type heldKey struct {
@@ -41,6 +48,10 @@ type heldKey struct {
 func (l *leaseholder) Send(_ context.Context, b *kv.Batch) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.delaysUnlocks && b.Ops[0].Kind == kv.OpUnlock {
+		l.delayed = append(l.delayed, &kv.Batch{Txn: new(*b.Txn), Ops: b.Ops})
+		return new(kv.UnavailableError)
+	}
 	for i := range b.Ops {
 		o := &b.Ops[i]
 		key := string(o.Key)
@@ -77,6 +88,10 @@ func (l *leaseholder) Send(_ context.Context, b *kv.Batch) error {
 
 // withTwoSessions calls f in virtual time, with the locks of two sessions.
 func withTwoSessions(t *testing.T, f func(t *testing.T, a, b *Locks)) {
+	newLeaseholder().withTwoSessions(t, f)
+}
+
+func (l *leaseholder) withTwoSessions(t *testing.T, f func(t *testing.T, a, b *Locks)) {
 	synctest.Test(t, func(t *testing.T) {
 		source, err := lease.Open(t.Context(), lease.Config{
 			DB: catalogtest.New(hlc.FromTime(time.Now())), Node: 1, Virtual: system.NewSchemas(), Alone: func() bool { return true },
@@ -84,8 +99,7 @@ func withTwoSessions(t *testing.T, f func(t *testing.T, a, b *Locks)) {
 		require.NoError(t, err)
 		defer source.Close()
 		db := txn.NewDB(txn.Config{
-			Sender: &leaseholder{locks: map[heldKey]kv.LockStrength{}, counters: map[string]int64{}},
-			Clock:  hlc.NewClock(hlc.WallSource, 0), Node: 1, Logger: slog.New(slog.DiscardHandler),
+			Sender: l, Clock: hlc.NewClock(hlc.WallSource, 0), Node: 1, Logger: slog.New(slog.DiscardHandler),
 		})
 		defer db.Close()
 		node := &session.Node{ID: 1, DB: db, Catalog: source, Memory: memory.NewPool(64 << 20), Temp: run.NewTempSpace("", 1<<40, 1<<20)}
@@ -124,6 +138,40 @@ func TestAcquisitionsAreCounted(t *testing.T) {
 		require.True(t, try(t, a, one, shared, forSession))
 		require.False(t, try(t, a, one, exclusive, forSession))
 	})
+}
+
+// TestFailedRelease lets a release fail, also in the background. The session must repeat it, and its late copies must not release a new lock.
+func TestFailedRelease(t *testing.T) {
+	three := lockID{space: 1, value: 3}
+	for name, then := range map[string]func(t *testing.T, l *leaseholder, a, b *Locks){
+		"idle": func(t *testing.T, _ *leaseholder, a, b *Locks) {
+			a.idle.due.Store(true)
+			a.CheckIdle()
+			require.True(t, try(t, b, one, exclusive, forSession))
+		},
+		"locked again": func(t *testing.T, l *leaseholder, a, b *Locks) {
+			require.True(t, try(t, a, three, exclusive, forSession)) // a second holder comes and goes
+			require.True(t, a.unlock(three, exclusive))
+			require.True(t, try(t, a, one, exclusive, forSession))
+			for _, late := range l.delayed {
+				require.NoError(t, l.Send(t.Context(), late))
+			}
+			require.False(t, try(t, b, one, exclusive, forSession))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeaseholder()
+			l.withTwoSessions(t, func(t *testing.T, a, b *Locks) {
+				require.True(t, try(t, a, one, exclusive, forSession))
+				require.True(t, try(t, a, two, exclusive, forSession))
+				l.delaysUnlocks = true
+				require.True(t, a.unlock(one, exclusive))
+				synctest.Wait()
+				l.delaysUnlocks = false
+				then(t, l, a, b)
+			})
+		})
+	}
 }
 
 // TestUndo checks that a statement which starts over loses only its own locks, and cannot start over after a release.

@@ -379,8 +379,7 @@ func TestAdvisoryLocksAfterFailedRelease(t *testing.T) {
 		{"pg_advisory_lock_shared(7), pg_advisory_lock(7)", "pg_advisory_lock(7), pg_advisory_unlock(7)", "t"},
 		{"pg_advisory_lock_shared(7), pg_advisory_lock(7)", "pg_advisory_lock(7)", "f"},
 	} {
-		// After the shorter outage, the attempt in the background is about to be repeated. After the longer one, it has given up.
-		for _, outage := range []time.Duration{3 * time.Second, 14 * time.Second} {
+		for _, outage := range []time.Duration{0, 2 * time.Second} {
 			Simulate(t, func(t *testing.T) {
 				c, s := startAway(t, "CREATE TABLE t (id int PRIMARY KEY)", nil)
 				exec(t, s, "SELECT "+tc.before+"; SET statement_timeout = 10")
