@@ -251,12 +251,25 @@ func (c *conn) send(ctx context.Context, b *kv.Batch) error {
 		}
 		return st.sendPage(ctx, b)
 	}
-	r, err := c.roundTrip(ctx, recordRequest, 0, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
+	var grace time.Duration
+	for i := range b.Ops {
+		if o := &b.Ops[i]; o.Lock != kv.LockNone && o.Kind.Effect() == kv.ReadsRows {
+			grace = lockGrace
+		}
+	}
+	r, err := c.roundTrip(ctx, recordRequest, grace, func(dst []byte) []byte { return c.d.cfg.Codec.AppendBatch(dst, b) })
 	if err != nil {
 		return err
 	}
+	if grace > 0 && ctx.Err() != nil {
+		return &dist.SendError{Node: c.node, Sent: true, Cause: ctx.Err()}
+	}
 	return c.d.result(ctx, c.node, r, b)
 }
+
+// lockGrace is how long a cancelled locking read waits until the other node has ended it. The caller releases its locks next. If that request
+// overtook the read, the read could still get a lock afterwards, which nobody would release.
+const lockGrace = 75 * time.Millisecond
 
 // result decodes the reply r into the batch b. It returns the batch's error, or a *dist.SendError if the reply is malformed.
 func (d *Dialer) result(ctx context.Context, node keys.NodeID, r reply, b *kv.Batch) error {

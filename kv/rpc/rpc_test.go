@@ -234,6 +234,23 @@ func TestCancellationAndDeadlinesCross(t *testing.T) {
 	require.NoError(t, p.d.Send(context.Background(), 2, get("x")), "the stream goes on")
 }
 
+// TestCancelledLockingReadEndsFirst checks that the release of locks, which follows a cancelled read, cannot overtake it.
+func TestCancelledLockingReadEndsFirst(t *testing.T) {
+	p := newPair(t)
+	for range 20 {
+		ctx, cancel := context.WithCancel(t.Context())
+		b, done := get("wait"), make(chan error, 1)
+		b.Ops[0].Lock = kv.LockUpdate
+		go func() { done <- p.d.Send(ctx, 2, b) }()
+		<-p.echo.waiting
+		began := time.Now()
+		cancel()
+		require.ErrorIs(t, <-done, context.Canceled)
+		require.True(t, len(p.echo.ended) == 1 || time.Since(began) >= lockGrace)
+		<-p.echo.ended
+	}
+}
+
 // lateContext imitates a context on a busy machine: its timer fires some time after the deadline.
 type lateContext struct {
 	context.Context
