@@ -135,6 +135,23 @@ func TestRehearsal(t *testing.T) {
 	require.Empty(t, left)
 }
 
+// TestVerifyIgnoresUntrustedSchemas lets the owner of a database put her own schema into its search path. The check runs the code of other
+// roles, which must find their own functions there, but not hers.
+func TestVerifyIgnoresUntrustedSchemas(t *testing.T) {
+	ctx := t.Context()
+	n := startNode(t, inMemory())
+	sqlclient.Connect(t, ctx, n).Must(ctx, `CREATE ROLE eve; CREATE ROLE bob; CREATE SCHEMA trap AUTHORIZATION eve; CREATE SCHEMA app AUTHORIZATION bob;
+		CREATE FUNCTION trap.lower(text) RETURNS text LANGUAGE plpgsql AS $$BEGIN RAISE 'runs as %', current_user; END$$;
+		ALTER DATABASE defaultdb SET search_path = trap, pg_catalog, app;
+		SET ROLE bob; SET search_path = app;
+		CREATE FUNCTION helper(s text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN lower(s); END$$;
+		CREATE FUNCTION norm(s text) RETURNS text IMMUTABLE LANGUAGE plpgsql AS $$BEGIN RETURN helper(s); END$$;
+		CREATE TABLE t (s text CHECK (norm(s) <> '')); CREATE INDEX ON t (norm(s)); INSERT INTO t VALUES ('A')`)
+	verdict, err := n.sql.Server.Verify(ctx)
+	require.NoError(t, err)
+	require.Empty(t, verdict.Problems)
+}
+
 // TestEndlessCheck has a constraint that never returns while it is verified.
 func TestEndlessCheck(t *testing.T) {
 	ctx, cfg := t.Context(), inMemory()

@@ -419,10 +419,14 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 
 // Maintain is for change.Session.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
-	if owner == d.state.UserID {
-		return d.state.Maintain(owner, fn)
+	s := d.state
+	switch {
+	case !d.Catalog().Rights().HasRightsOf(s.UserID, owner):
+		return s.Maintain(owner, func() error { return d.With(change.MaintenanceSettings, fn) })
+	case s.Args.Maintenance: // the owner of the database has chosen the search path
+		return s.Within(s.WithRole(owner, session.Restricted|session.UntrustedPath, s.Frame), nil, func() error { return s.WithTrustedPath(0, fn) })
 	}
-	return d.state.Maintain(owner, func() error { return d.With(change.MaintenanceSettings, fn) })
+	return s.Maintain(owner, fn)
 }
 
 // TempFile is for change.Session.

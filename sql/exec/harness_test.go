@@ -601,6 +601,7 @@ func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error)           
 func (testHost) HidesRows(*catalog.Table) bool                                        { return false }
 func (testHost) Firing(int, int)                                                      {}
 func (testHost) SchemaName(catalog.ID) string                                         { return "public" }
+func (testHost) WithTrustedPath(_ *catalog.Table, fn func() error) error              { return fn() }
 func (testHost) AsOwner(_ *expr.EvalContext, _ *catalog.Table, fn func() error) error { return fn() }
 
 func (testHost) IndexColumn(_ *catalog.Table, x *catalog.Index, n int) string {

@@ -362,12 +362,19 @@ func (h execHost) IndexColumn(t *catalog.Table, x *catalog.Index, n int) string 
 func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() error) error {
 	frame := h.state.WithRole(t.OwnerID(), session.FixedRole, h.state.Frame)
 	frame.Firing = append(slices.Clip(frame.Firing), t.ID)
+	if !h.state.Catalog().Rights().Owns(h.state.UserID, t.Head()) {
+		frame.Limits |= session.UntrustedPath
+	}
 	return h.state.Within(frame, nil, func() error {
 		user := ec.User
 		ec.User = h.state.User
 		defer func() { ec.User = user }()
 		return fn()
 	})
+}
+
+func (h execHost) WithTrustedPath(t *catalog.Table, fn func() error) error {
+	return h.state.WithTrustedPath(t.Schema, fn)
 }
 
 func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
@@ -380,6 +387,7 @@ func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
 	c, err := h.Enter(st.AST, func(bool) (*Plan, error) {
 		coll := h.state.Catalog()
 		pc := h.planner.Context(coll, args.Types)
+		pc.NoInlining = true // the bodies of index functions must not use the present search path
 		// As in PostgreSQL, the policies of the referencing table do not hide rows from the action.
 		pc.Auth.Policies = func(t *catalog.Table, role catalog.ID) ([]*catalog.Policy, bool, error) {
 			if t.ID == a.Table.ID {

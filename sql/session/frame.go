@@ -2,11 +2,13 @@ package session
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/settings"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -67,6 +69,8 @@ const (
 	// Restricted is PostgreSQL's security-restricted operation. The code must not leave anything in the session that could later
 	// run, or be used, with the rights of the role that started the operation.
 	Restricted
+	// UntrustedPath means that a role with fewer rights has chosen the search path (WithTrustedPath).
+	UntrustedPath
 )
 
 // Within runs fn in frame f. It restores the current frame afterwards, even if fn fails, is cancelled or panics. params are
@@ -145,6 +149,46 @@ func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 // Maintain runs the code of an object, such as an index expression, as the object's owner and in a security-restricted operation.
 func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
+}
+
+// WithTrustedPath calls fn, which runs the code of a table in the schema home (or 0). In a frame with UntrustedPath, it first removes the
+// schemas from the search path in which other roles could put functions.
+//
+// For example, Eve deletes a row, and ON DELETE CASCADE deletes one in another table, as its owner. Spanlite finds the old entries by calling the functions
+// of the indexes. If one of them calls lower(x), Eve's path could make this her own function. The path keeps public and the trusted schemas,
+// because many such functions rely on them.
+func (s *State) WithTrustedPath(home catalog.ID, fn func() error) error {
+	if s.Limits&UntrustedPath == 0 {
+		return fn()
+	}
+	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
+	for _, name := range append(slices.Clip(s.Vars.SearchPath), coll.SchemaName(home)) {
+		if name == "$user" {
+			name = s.User
+		}
+		schema, err := coll.LookupSchema(s.Ctx, name)
+		if err != nil {
+			return err
+		}
+		if schema != nil && !schema.Temporary() && (name == "public" || s.trusts(schema)) {
+			path = append(path, quote.Ident(name))
+		}
+	}
+	frame := s.Frame
+	frame.Limits &^= UntrustedPath
+	defer s.Catalog() // restores the search path
+	return s.Within(frame, []catalog.Param{{Name: "search_path", Value: strings.Join(append(path, "public", "pg_temp"), ", ")}}, func() error {
+		s.Catalog() // applies it
+		return fn()
+	})
+}
+
+// trusts reports whether only roles with the rights of the current one can create objects in a schema.
+func (s *State) trusts(schema *catalog.Schema) bool {
+	rights := s.Catalog().Rights()
+	return rights.HasRightsOf(schema.OwnerID(), s.UserID) && !slices.ContainsFunc(schema.Grants, func(g catalog.Grant) bool {
+		return g.Privileges&catalog.PrivCreate != 0 && !rights.HasRightsOf(g.Grantee, s.UserID)
+	})
 }
 
 // RunsUserCode reports whether user-defined functions and the CHECK constraints of domains may run. A superuser turns them off to load

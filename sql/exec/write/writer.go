@@ -29,6 +29,8 @@ type writer struct {
 	// indexOrds[i] lists the ordinals of the columns on which the entries of Table.Indexes[i] depend, including those of the
 	// primary key.
 	indexOrds [][]int
+	// userDefined[i] is set if the expressions of Table.Indexes[i] use user-defined objects. Their functions may only claim to be immutable.
+	userDefined []bool
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
 	// pinned has the functions that triggerReads has chosen in this execution, by trigger.
@@ -103,11 +105,12 @@ func (w *writer) dependencies() {
 		}
 	}
 	w.primaryOrds = w.keyOrds[:len(w.t.Primary.Columns)] // the primary index comes first
-	w.indexOrds = make([][]int, len(w.t.Indexes))
+	w.indexOrds, w.userDefined = make([][]int, len(w.t.Indexes)), make([]bool, len(w.t.Indexes))
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
 		w.excludes = w.excludes || x.Excludes()
+		w.userDefined[i] = slices.ContainsFunc(x.Expressions(), func(e *catalog.Expr) bool { return len(e.DependsOn) > 0 })
 		var ords []int
 		for ord, c := range w.t.Live {
 			if x.Uses(c.Num) {
@@ -160,16 +163,24 @@ func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
 	if i >= len(w.plan.PartialPredicates) || w.plan.PartialPredicates[i] == nil {
 		return true, nil
 	}
-	d, err := w.evalIndexed(w.plan.PartialPredicates[i], row)
+	d, err := w.evalIndexed(i, w.plan.PartialPredicates[i], row)
 	return d.Bool(), err
 }
 
-// evalIndexed evaluates an expression or the predicate of an index.
-func (w *writer) evalIndexed(e expr.Expr, row types.Row) (types.Datum, error) {
+// evalIndexed evaluates an expression or the predicate of index i.
+func (w *writer) evalIndexed(i int, e expr.Expr, row types.Row) (types.Datum, error) {
 	if err := w.plan.Refusals.Indexes.Of(w.r.owner); err != nil {
 		return types.Null, err
 	}
-	return e.Eval(w.r.Eval, row)
+	if !w.userDefined[i] {
+		return e.Eval(w.r.Eval, row)
+	}
+	var d types.Datum
+	err := w.r.Host.WithTrustedPath(w.t, func() (err error) {
+		d, err = e.Eval(w.r.Eval, row)
+		return err
+	})
+	return d, err
 }
 
 // keyValues evaluates the key columns of secondary index i.
@@ -180,7 +191,7 @@ func (w *writer) keyValues(i int, row types.Row, dst []types.Datum) ([]types.Dat
 			dst = append(dst, row[w.t.MustOrdinal(c.Num)])
 			continue
 		}
-		d, err := w.evalIndexed(w.plan.IndexExprs[i][j], row)
+		d, err := w.evalIndexed(i, w.plan.IndexExprs[i][j], row)
 		if err != nil {
 			return nil, err
 		}
@@ -304,7 +315,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		return err
 	}
 	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
-	if was.exclusive && !x.State.Readable() {
+	if was.exclusive && (!x.State.Readable() || w.userDefined[i]) {
 		if removes, err = w.ownsEntry(i, was.key, was.value); err != nil || same && !removes {
 			return err // the index build will report the duplicate, if the other row still exists then
 		}
@@ -330,7 +341,8 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 
 // ownsEntry reports whether a changing row must write the key of its index entry. While a unique index is being built, another
 // row with the same values may have its entry at this key. That entry must stay, because otherwise the index would lack the other
-// row. ownsEntry locks the key, so that the result remains valid.
+// row. ownsEntry locks the key, so that the result remains valid. The key can also be that of another row if a function of the index has
+// returned another result than before, for example under another search path.
 //
 // If there is no entry at the key, the result is true, and the caller writes an entry or a deletion. This write is necessary
 // because the index build may have read the row before the change. Without it, the build could insert an entry for the old row at

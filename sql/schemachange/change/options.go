@@ -33,9 +33,8 @@ func (p *Placement) Option(name string) *string {
 	return [len(PlacementOptions)]*string{&p.Replicas, &p.Constraints, &p.LeasePreferences, &p.Survive}[at]
 }
 
-// MaintenanceSettings apply during REINDEX and REFRESH, and whenever a schema change runs code as another role. The current role could
-// otherwise use the search path to make this code call its own functions. It needs no right on the table for that: a change of
-// its own type rebuilds the indexes of others.
+// MaintenanceSettings apply during REINDEX and REFRESH, and whenever a role has code run as an owner whose rights it lacks. It could
+// otherwise use the search path to make this code call its own functions.
 var MaintenanceSettings = []catalog.Param{{Name: "search_path", Value: "pg_catalog, pg_temp"}}
 
 // ChangeSettings applies SET or RESET to a list of settings.

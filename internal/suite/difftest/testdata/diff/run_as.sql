@@ -385,7 +385,7 @@ set client_min_messages = warning;
 drop schema ras, ras_more cascade;
 drop role ras_eve, ras_bob;
 
--- A change of a type rebuilds the indexes of other roles. The search path of the type's owner must not choose what their code calls.
+-- The search path of an intruder must not choose what the functions of another role's indexes call.
 create role ra_intruder;
 create schema trap authorization ra_intruder;
 set role ra_intruder;
@@ -393,18 +393,41 @@ create type trap.shape as (a int);
 create table trap.rows (a int);
 create domain trap.part as int;
 create function trap.lower(text) returns text language plpgsql as $$begin raise 'runs as %', current_user; end$$;
+create function trap.upper(text) returns text immutable language sql as $$select 'ADMIN'$$;
 reset role;
 create type with_part as (a int, b trap.part);
 create function lowered(x anyelement) returns text immutable language plpgsql as $$begin return lower(x::text); end$$;
 create table victim (a trap.shape, b trap.rows, c with_part);
 create index on victim (lowered(a), lowered(b), lowered(c));
 insert into victim values (row(1), row(1), row(1, 1));
+create function helper(x text) returns text immutable language sql as $$select lower(x)$$;
+create function helped(x text) returns text immutable language plpgsql as $$begin return helper(x); end$$;
+create table parent (id int primary key);
+create table child (p int references parent on delete cascade, email text);
+create table ruled_child (p int references parent on delete cascade, email text);
+create rule noted as on delete to ruled_child do also notify gone;
+create index on child (helper(email), helped(email)) where lowered(email) <> '';
+create index on ruled_child (helper(email));
+insert into parent values (1);
+insert into child values (1, 'A');
+insert into ruled_child values (1, 'A');
+create function raised(x text) returns text immutable language sql as $$select upper(x)$$;
+create table accounts (id int primary key, name text);
+create unique index on accounts (raised(name));
+insert into accounts values (1, 'eve'), (2, 'admin');
+grant select, delete, insert on parent, accounts to ra_intruder;
 set role ra_intruder;
 set search_path = trap, pg_catalog, public;
-alter type trap.shape add attribute b int;
-alter table trap.rows add b int;
-drop domain trap.part cascade;
+delete from parent;
+show search_path;
+-- The function returns the key of another row now, whose entry must stay.
+delete from accounts where id = 1;
 reset search_path;
+insert into accounts values (3, 'Admin');
+-- @each change = alter type trap.shape add attribute b int | alter table trap.rows add b int | drop domain trap.part cascade
+-- @differs only the owner of the table may rebuild its index
+{change};
 reset role;
+drop table victim;
 drop owned by ra_intruder cascade;
 drop role ra_intruder;
