@@ -137,8 +137,8 @@ func (r *Registry) equality(s *types.Settings, construct string, a, b Expr) (*Ca
 
 // NewIsDistinct returns a IS [NOT] DISTINCT FROM b.
 func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, error) {
-	ra, oka := constructedRow(a)
-	rb, okb := constructedRow(b)
+	ra, oka := ConstructedRow(a)
+	rb, okb := ConstructedRow(b)
 	if oka && okb {
 		if len(ra.Fields) != len(rb.Fields) {
 			return nil, errRowSizes()
@@ -163,11 +163,11 @@ func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, 
 	return &IsDistinct{Eq: eq, Not: not}, nil
 }
 
-// constructedRow returns e if it is ROW(...). Such rows are compared field by field, and comparing a NULL field gives NULL. A row
-// of a named type is compared as one value, in which NULL fields are equal.
-func constructedRow(e Expr) (*RowExpr, bool) {
+// ConstructedRow returns e if it is ROW(...). Such rows are compared field by field, and comparing a NULL field gives NULL. Any other row
+// is compared as one value, in which NULL fields are equal: that of a named type, of a subquery, or inside of ROW(...).
+func ConstructedRow(e Expr) (*RowExpr, bool) {
 	row, ok := e.(*RowExpr)
-	return row, ok && row.T.OID == types.OIDRecord
+	return row, ok && row.T.OID == types.OIDRecord && !row.OfColumns
 }
 
 func errRowSizes() error {
@@ -176,8 +176,8 @@ func errRowSizes() error {
 
 // Compare returns the expression "left op right" for a comparison operator. It compares rows field by field.
 func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr, error) {
-	l, okl := constructedRow(left)
-	rt, okr := constructedRow(right)
+	l, okl := ConstructedRow(left)
+	rt, okr := ConstructedRow(right)
 	if !okl || !okr {
 		return r.Operator(s, op, left, right)
 	}
@@ -191,7 +191,7 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 	case "=", "<>", "!=":
 		parts := make([]Expr, len(l.Fields))
 		for i := range l.Fields {
-			p, err := r.Compare(s, op, l.Fields[i], rt.Fields[i])
+			p, err := r.Operator(s, op, l.Fields[i], rt.Fields[i])
 			if err != nil {
 				return nil, err
 			}
@@ -203,7 +203,7 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 		return NewOr(s, parts...)
 	case "<", "<=", ">", ">=", "~<~", "~<=~", "~>~", "~>=~":
 	default:
-		first, err := r.Compare(s, op, l.Fields[0], rt.Fields[0])
+		first, err := r.Operator(s, op, l.Fields[0], rt.Fields[0])
 		if err != nil {
 			return nil, err
 		}
@@ -215,12 +215,12 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 	}
 	// (a, b) < (c, d) means a < c OR (a = c AND b < d).
 	last := len(l.Fields) - 1
-	out, err := r.Compare(s, op, l.Fields[last], rt.Fields[last])
+	out, err := r.Operator(s, op, l.Fields[last], rt.Fields[last])
 	if err != nil {
 		return nil, err
 	}
 	for i := last - 1; i >= 0; i-- {
-		less, err := r.Compare(s, strings.Replace(op, "=", "", 1), l.Fields[i], rt.Fields[i])
+		less, err := r.Operator(s, strings.Replace(op, "=", "", 1), l.Fields[i], rt.Fields[i])
 		if err != nil {
 			return nil, err
 		}
@@ -230,7 +230,7 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 			}
 			continue
 		}
-		equal, err := r.Compare(s, "=", l.Fields[i], rt.Fields[i])
+		equal, err := r.Operator(s, "=", l.Fields[i], rt.Fields[i])
 		if err != nil {
 			return nil, err
 		}
@@ -676,8 +676,8 @@ func NewFieldSelect(arg Expr, name string) (Expr, error) {
 	t := arg.Type()
 	for i, f := range t.Fields {
 		if f.Name == name {
-			// The attribute of a named type has its own collation, whichever the value had.
-			if row, ok := arg.(*RowExpr); ok && (t.OID == types.OIDRecord || row.OfColumns || f.Type.CollationOf() == 0) {
+			// A selected text can have another collation than the expression of the field, and a selected row is no longer a constructor.
+			if row, ok := arg.(*RowExpr); ok && (row.OfColumns || f.Type.CollationOf() == 0 && f.Type.OID != types.OIDRecord) {
 				return row.Fields[i], nil
 			}
 			return &FieldSelect{Arg: arg, Index: i, T: f.Type, Name: name}, nil

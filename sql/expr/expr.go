@@ -215,13 +215,13 @@ type ArrayExpr struct {
 	Nested bool
 }
 
-// RowExpr is ROW(...).
+// RowExpr is ROW(...), or a reference to a whole row.
 type RowExpr struct {
 	Fields []Expr
 	T      *types.T
 	// Converted is the composite type to which Coerce has converted the row, or nil. Stored expressions need it.
 	Converted *types.T
-	// OfColumns says that the fields are the columns of a relation, so they have the collations that T declares.
+	// OfColumns says that the fields are the columns of an item in FROM. The statement has named this item, and has not written ROW.
 	OfColumns bool
 }
 

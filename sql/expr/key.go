@@ -4,13 +4,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strings"
-	"sync/atomic"
 
 	"github.com/spanlite/spanlite/sql/types"
 )
 
 // Key returns a string that identifies an expression by structure, types and values. Two expressions have the same key if,
-// and only if, they are the same. Constants have a length in the key, so that their text cannot look like another part of it.
+// and only if, they are the same. Constants have a length in the key, so that their bytes cannot look like another part of it.
 func Key(e Expr) string {
 	var b strings.Builder
 	writeKey(&b, e)
@@ -29,14 +28,8 @@ func writeKey(b *strings.Builder, e Expr) {
 	b.WriteByte(')')
 }
 
-// constKeyBytesMax is the length above which a key has the hash of a constant instead of its text.
+// constKeyBytesMax is the length above which a key has the hash of a constant instead of its value.
 const constKeyBytesMax = 256
-
-// unprintable counts the constants whose text was too long for the memory.
-var unprintable atomic.Uint64
-
-// keySettings are the settings with which Key prints constants.
-var keySettings = types.DefaultSettings()
 
 // writeTypeKey writes a type. The OID of an anonymous record does not tell the names of its fields, which functions such as to_json use.
 func writeTypeKey(b *strings.Builder, t *types.T) {
@@ -50,24 +43,15 @@ func writeTypeKey(b *strings.Builder, t *types.T) {
 
 // writeConstKey writes the type and the value of a constant.
 func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
-	if d.IsNull() {
-		fmt.Fprintf(b, "#%d.%d-", t.OID, t.Typmod)
-		return
+	b.WriteByte('#')
+	writeTypeKey(b, t)
+	if t.Elem != nil && t.Elem.OID == types.OIDRecord || t.OID == types.OIDRecord {
+		t = types.ByOID(t.OID) // without known fields, so that the form has their names and types
 	}
-	var text []byte
-	var err error
-	if t.OID == types.OIDRecord || t.Elem != nil && t.Elem.OID == types.OIDRecord {
-		text = types.AppendInternal(nil, types.ByOID(t.OID), d) // the text would lack the names and types of the fields
+	if form := types.AppendElement(nil, t, d); len(form) > constKeyBytesMax { // an expression can use one constant many times
+		fmt.Fprintf(b, "=%x", sha256.Sum256(form))
 	} else {
-		text, err = types.AppendLongText(nil, t, d, keySettings)
-	}
-	switch {
-	case err != nil: // the text is incomplete, so the key must equal no other
-		fmt.Fprintf(b, "#%d.%d!%d", t.OID, t.Typmod, unprintable.Add(1))
-	case len(text) > constKeyBytesMax: // an expression can use one constant many times
-		fmt.Fprintf(b, "#%d.%d=%x", t.OID, t.Typmod, sha256.Sum256(text))
-	default:
-		fmt.Fprintf(b, "#%d.%d:%d:%s", t.OID, t.Typmod, len(text), text)
+		fmt.Fprintf(b, ":%d:%s", len(form), form)
 	}
 }
 

@@ -263,7 +263,9 @@ func (e *ArrayExpr) WithChildren(c []Expr) Expr {
 }
 
 // WithChildren implements Expr.
-func (e *RowExpr) WithChildren(c []Expr) Expr { return &RowExpr{Fields: c, T: e.T} }
+func (e *RowExpr) WithChildren(c []Expr) Expr {
+	return &RowExpr{Fields: c, T: e.T, OfColumns: e.OfColumns}
+}
 
 // WithChildren implements Expr.
 func (e *Subscript) WithChildren(c []Expr) Expr {

@@ -50,7 +50,8 @@ func appendCounted(dst, b []byte) []byte {
 	return longbytes.Append(binary.AppendUvarint(dst, uint64(len(b))), b)
 }
 
-// AppendElement is like AppendInternal for a value that may be NULL.
+// AppendElement is like AppendInternal for a value that may be NULL. The result can be the key of a cache: two values have the same form
+// only if no function can tell them apart. For example, 1.0 equals 1.00, but is printed differently.
 func AppendElement(dst []byte, t *T, d Datum) []byte {
 	if d.IsNull() {
 		return append(dst, 0)

@@ -110,24 +110,6 @@ func HashKeys(ec *expr.EvalContext, keys []expr.Expr, row types.Row) (h uint64, 
 	return h, null, nil
 }
 
-// AppendMemoKey appends a value to a cache key. Two values have the same bytes only if no function can tell them apart. For
-// example, 1.0 equals 1.00 but is printed differently.
-func AppendMemoKey(dst []byte, t *types.T, d types.Datum) []byte {
-	if d.IsNull() {
-		return append(dst, 0)
-	}
-	dst = append(dst, 1)
-	switch t.Family {
-	case types.FamInt, types.FamBool:
-		return binary.LittleEndian.AppendUint64(dst, uint64(d.Int()))
-	}
-	at := len(dst)
-	dst = append(dst, 0, 0, 0, 0)
-	dst = types.AppendBinary(dst, t, d)
-	binary.LittleEndian.PutUint32(dst[at:], uint32(len(dst)-at-4))
-	return dst
-}
-
 // BytesHead returns the first eight bytes as an integer with the same order.
 func BytesHead(b []byte) uint64 {
 	if len(b) >= 8 {

@@ -492,6 +492,15 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 				return err
 			}
 			b.useTypeName(d.Type, ct)
+			switch id, err := Collation(b.ctx, b.cat, d.Collation, ct); {
+			case err != nil:
+				return err
+			case b.storing() && id >= catalog.FirstUserID: // the stored tree would have only its name
+				return sqlstate.Unsupported("a user-defined collation in the column definition list of a stored query").
+					WithHint("Put the COLLATE clause into the select list.")
+			case id != 0:
+				ct = ct.WithCollation(types.OID(id))
+			}
 			fields[i] = types.Field{Name: d.Name, Type: ct}
 			add(d.Name, ct)
 		}

@@ -248,20 +248,13 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 	if err := checkEquatable(x.Type(), e.Position()); err != nil {
 		return nil, err
 	}
-	var keys []int
+	var key int
 	if g.hasSets || expr.Has(x, expr.CallsVolatile) {
-		keys = append(keys, g.outputKey(x, output, targets))
-	} else if row, ok := x.(*expr.RowExpr); ok {
-		for _, f := range row.Fields {
-			keys = append(keys, g.key(f))
-		}
+		key = g.outputKey(x, output, targets)
 	} else {
-		keys = append(keys, g.key(x))
+		key = g.key(x)
 	}
-	if err := checkTargetCount(len(g.keys)); err != nil {
-		return nil, err
-	}
-	return union(nil, keys), nil
+	return []int{key}, checkTargetCount(len(g.keys))
 }
 
 // inputsOf returns the columns that x uses, including those in the arguments of its set-returning calls.

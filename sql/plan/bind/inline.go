@@ -6,6 +6,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/plan/collation"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -74,8 +75,9 @@ func (x inliner) expression() expr.Expr {
 	if f.ReturnsSet || len(f.Outputs()) > 0 || f.Result.Family == types.FamRecord {
 		return nil
 	}
-	if f.Standard != 0 && b.mayCollate(c.Args) {
-		return nil // the collation of the arguments does not apply in such a body
+	// In a call, all parameters and the result have the combined collation of the arguments, and no collation leaves the body.
+	if b.mayCollate(c.Args) && slices.ContainsFunc(c.Args, b.hasCollatedPart) || collation.In(c.T) {
+		return nil
 	}
 	q := x.body()
 	if q == nil {
@@ -110,7 +112,7 @@ func (x inliner) expression() expr.Expr {
 		body = expr.ToKnown(b.s, body)
 	}
 	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
-	if !ok || err != nil || expr.Has(body, beyond[c.Fn.Volatility]) {
+	if !ok || err != nil || in.collated || expr.Has(body, beyond[c.Fn.Volatility]) {
 		return nil
 	}
 	uses := make([]int, len(c.Args))
@@ -156,6 +158,24 @@ func (x inliner) expression() expr.Expr {
 // mayCollate reports whether an argument may have a collation other than the default.
 func (b *binder) mayCollate(args []expr.Expr) bool {
 	return b.collated && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
+}
+
+// hasCollatedPart reports whether an expression has a COLLATE clause, or uses anything that may have a collation other than the default.
+func (b *binder) hasCollatedPart(e expr.Expr) (found bool) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.Cast:
+			found = found || e.Collation != 0
+		case *expr.ColumnRef:
+			c := &b.md.Columns[e.Ordinal]
+			found = found || c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 || c.Rel.Table.Columns[c.Ord].Collation != 0
+		case *expr.Subquery, *expr.OuterRef, *expr.CaseOperand, *expr.Param:
+			found = true
+		}
+		found = found || collation.In(e.Type())
+		return !found
+	})
+	return found
 }
 
 // inlineTable replaces the call of an SQL function in FROM by its query, so that conditions and limits reach the tables. It returns

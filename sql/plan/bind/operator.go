@@ -63,8 +63,8 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 	} else {
 		x, err = b.op(operatorUse{b, op}.registry(), op.Name, l, r, pos)
 	}
-	left, isRow := l.(*expr.RowExpr)
-	right, areRows := r.(*expr.RowExpr)
+	left, isRow := expr.ConstructedRow(l)
+	right, areRows := expr.ConstructedRow(r)
 	if err != nil || !isRow || !areRows || op.Schema == "" || op.Schema == catalog.PgCatalogName || len(left.Fields) != len(right.Fields) {
 		return x, at(b.inSchema(op, x, err, l, r.Type()), pos)
 	}
@@ -79,9 +79,9 @@ func (b *binder) operator(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.E
 // userOperatorOfRows binds ROW(...) op ROW(...) if op is user-defined for a pair of fields. Otherwise it returns nil. With several
 // fields, the operators would have to belong to a B-tree operator family, which gives the comparison of rows its meaning.
 func (b *binder) userOperatorOfRows(op *ast.Operator, l, r expr.Expr, pos ast.Pos) (expr.Expr, error) {
-	left, isRow := l.(*expr.RowExpr)
-	right, areRows := r.(*expr.RowExpr)
-	if !isRow || !areRows || left.T.OID != types.OIDRecord || right.T.OID != types.OIDRecord || len(left.Fields) != len(right.Fields) {
+	left, isRow := expr.ConstructedRow(l)
+	right, areRows := expr.ConstructedRow(r)
+	if !isRow || !areRows || len(left.Fields) != len(right.Fields) {
 		return nil, nil
 	}
 	for i, field := range left.Fields {

@@ -179,7 +179,7 @@ func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Po
 		var l expr.Expr
 		l, err = b.expr(x)
 		left = []expr.Expr{l}
-		if r, ok := l.(*expr.RowExpr); ok && !isRowReference(x) {
+		if r, ok := l.(*expr.RowExpr); ok && !r.OfColumns {
 			left = r.Fields
 		}
 	}
@@ -215,9 +215,6 @@ func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Po
 	s.Test = test
 	return s, nil
 }
-
-// isRowReference reports whether an expression that has a row as its value is a reference to that row, and not a constructor.
-func isRowReference(e ast.Expr) bool { return ast.Is[*ast.ColumnRef](e) || ast.Is[*ast.Star](e) }
 
 func rowOf(fields []expr.Expr) expr.Expr {
 	if len(fields) == 1 {

@@ -293,10 +293,16 @@ func (c *collations) comparedBy(a *plan.AggCall, i int) (s collation, ok bool) {
 		c.determined(s, "string comparison")
 	case isJSONB(args[i].Type()): // its keys cannot be decoded
 		return s, false
+	case f.Hypothetical && sorted+len(a.OrderBy) >= 0: // each direct argument is compared with a sorted one
+		direct := i
+		if sorted >= 0 {
+			direct -= len(a.OrderBy)
+		}
+		if s = c.merge(c.of(args[direct]), c.of(args[direct+len(a.OrderBy)])); s.strength == conflictingCollations {
+			c.mismatch(s)
+		}
 	case f.OrderedSet && sorted >= 0:
 		s = c.of(args[i])
-	case f.Hypothetical && sorted+len(a.OrderBy) >= 0: // a direct argument is compared with a sorted one
-		s = c.of(args[i+len(a.OrderBy)])
 	default:
 		return s, false
 	}

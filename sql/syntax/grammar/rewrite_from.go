@@ -254,6 +254,11 @@ func (p *Parser) tableSample() *ast.TableSample {
 // ColumnTypes parses (name type [COLLATE c], ...).
 func (p *Parser) ColumnTypes() []ast.ColumnType {
 	return token.ParenList(p.Cursor, func() ast.ColumnType {
-		return ast.ColumnType{Pos: p.Pos(), Name: p.ColID().Text, Type: p.TypeName(), Collation: p.OptionalCollation()}
+		c := ast.ColumnType{Pos: p.Pos(), Name: p.ColID().Text, Type: p.TypeName()}
+		clause := p.Pos()
+		if c.Collation = p.OptionalCollation(); !c.Collation.IsZero() {
+			c.Collation.Pos = clause
+		}
+		return c
 	})
 }

@@ -34,3 +34,48 @@ create table words (a anycase, d anycase collate "default");
 insert into words values ('a', 'a'), ('A', 'A');
 select count(distinct row(a)), count(distinct row(d)), count(distinct row(a collate "default")), count(distinct row(row(d))) from words;
 select count(distinct q), count(distinct r) from (select row(d) as r from words) q;
+
+-- Only two row constructors are compared field by field. In all other rows, NULL fields are equal.
+create table o (id int, v int);
+insert into o values (1, null), (2, 5);
+-- @each op = = | <> | < | >=
+with a as (select * from o), b as (select * from o) select count(*) filter (where a {op} b), count(*) filter (where a.* {op} row(b.*)) from a, b;
+select count(*) from (select * from o) a join (values (1, 7), (2, 5)) b (id, v) using (id) where a {op} b;
+select ((1, null::int), 2) {op} ((1, null::int), 2), (row(row(null::int))).f1 {op} row(null::int), (1, null::int) {op} (1, null::int);
+select id, a in (a), a in (a, a), a between a and a, a in (select b from (select * from o) b) from (select * from o) a order by id;
+
+-- GROUP BY takes a row as one key.
+select count(*) from t group by row(s)::loose;
+select count(*) from t group by row(s collate ci)::exact;
+select count(*) from o where false group by row();
+select grouping(x), x, grouping(row(id)) from (select id from o) x group by x, row(id) order by x;
+select id from o group by row(id, v);
+
+-- A cache tells apart all values that a function can tell apart.
+select to_json(z), (select to_json(z)) from (select x as z from (select 1 as a) x union all select y from (select 1 as b) y) q;
+select x::text, (select x::text) from (values ('<?xml version="1.0"?><a/>'::xml), ('<a/>')) v (x);
+select ('<?xml version="1.0"?><a/>'::xml)::text, ('<a/>'::xml)::text;
+
+-- Inlining changes no collation.
+create function is_abc(text) returns bool language sql immutable as $$select $1 collate public.ci = 'abc'$$;
+create function field_of(loose) returns text language sql immutable as $$select $1.s$$;
+create function loosened(text) returns text language sql immutable as $$select $1 collate public.ci$$;
+create function as_anycase(text) returns anycase language sql immutable as $$select $1$$;
+create function either(a text, b text) returns bool language sql immutable as $$select a = 'abc' or b = 'zz'$$;
+create function constant(text) returns text language sql immutable as $$select 'x'$$;
+select is_abc('ABC');
+select count(*) from t where is_abc(s);
+select count(*) from t where field_of(row(s)) = 'abc';
+select count(distinct loosened(s)), count(distinct as_anycase(s)) from t;
+select count(*) from t, words where either(s, a) and constant(a) = 'X';
+create table once (s text, abc bool generated always as (is_abc(s)) stored);
+create unique index on once ((1)) where is_abc(s);
+insert into once values ('ABC') returning *;
+insert into once values ('abc');
+
+-- Further places of COLLATE.
+select count(*) from json_to_recordset('[{"s": "a"}, {"s": "A"}]') u (s text collate ci) where s = 'a';
+select string_agg(s, '' order by s) from json_to_recordset('[{"s": "a"}, {"s": "B"}]') u (s text collate "und-x-icu");
+select * from json_to_recordset('[]') u (s text collate nosuch);
+select rank('B' collate "und-x-icu") within group (order by s), rank('B' collate "C") within group (order by w) from (select s, s collate "und-x-icu" as w from t) q;
+select (row('A'::text collate "default")).f1 = a, (row(d collate ci)).f1 = 'a' collate "C" from words order by d;
