@@ -76,7 +76,7 @@ func (x inliner) expression() expr.Expr {
 		return nil
 	}
 	// In a call, all parameters and the result have the combined collation of the arguments, and no collation leaves the body.
-	if b.mayCollate(c.Args) && slices.ContainsFunc(c.Args, b.hasCollatedPart) || collation.In(c.T) {
+	if b.mayCollate(c.Args) && slices.ContainsFunc(c.Args, x.hasCollatedPart) || collation.In(c.T) {
 		return nil
 	}
 	q := x.body()
@@ -161,13 +161,13 @@ func (b *binder) mayCollate(args []expr.Expr) bool {
 }
 
 // hasCollatedPart reports whether an expression has a COLLATE clause, or uses anything that may have a collation other than the default.
-func (b *binder) hasCollatedPart(e expr.Expr) (found bool) {
+func (x inliner) hasCollatedPart(e expr.Expr) (found bool) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch e := e.(type) {
 		case *expr.Cast:
 			found = found || e.Collation != 0
 		case *expr.ColumnRef:
-			c := &b.md.Columns[e.Ordinal]
+			c := &x.b.md.Columns[e.Ordinal]
 			found = found || c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 || c.Rel.Table.Columns[c.Ord].Collation != 0
 		case *expr.Subquery, *expr.OuterRef, *expr.CaseOperand, *expr.Param:
 			found = true
