@@ -417,7 +417,7 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	})
 }
 
-// Maintain is for change.Session.
+// Maintain is for change.Session. The search path stays only if a role with the owner's rights has chosen it.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	s := d.state
 	switch {

@@ -77,8 +77,8 @@ type cleanup struct {
 	explicit bool
 	// record is true if a transaction record may exist and must be removed, even if there are no intents to resolve.
 	record bool
-	// unlock has operations that release in-memory locks. They have not been sent before. After a failed Txn.Unlock, the transaction may
-	// still be open.
+	// unlock has operations that release in-memory locks. Send can modify operations, so a retry needs a fresh copy. After a failed
+	// Txn.Unlock, the transaction may still be open.
 	unlock []kv.Op
 	// untold lists the spans of the intents whose leaseholders have not been told yet that the transaction has committed.
 	untold []keys.Span
@@ -513,7 +513,7 @@ func unlockOps(spans []keys.Span, undone bool) []kv.Op {
 }
 
 // unlockNowOrLater sends the operations that ops returns, even shortly after ctx has ended. If this fails, it leaves them to the background
-// workers, and returns the error.
+// workers, and returns the error. It calls ops again for that, so that the usual case needs no copy.
 func (db *DB) unlockNowOrLater(ctx context.Context, meta *kv.TxnMeta, ops func() []kv.Op) error {
 	ctx, cancel := withGrace(ctx)
 	defer cancel()

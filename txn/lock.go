@@ -248,14 +248,14 @@ func (t *Txn) UnlockReads(ctx context.Context, reads []Read) error {
 }
 
 // unlockFailed cleans up after a batch whose wait for a lock has ended with err. The batch may have taken other locks before that wait.
-// These locks are not in the transaction's list, so unlockFailed releases them now.
+// If ctx has ended, it may also have got the lock that it waited for. These locks are not in the transaction's list, so unlockFailed releases them.
 func unlockFailed(ctx context.Context, t *Txn, b *kv.Batch, err error) {
 	lock, refused := errors.AsType[*kv.LockNotAvailableError](err)
 	_, deadlock := errors.AsType[*kv.DeadlockError](err)
 	scans := b.Ops[0].Kind == kv.OpScan
 	switch {
-	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded): // even the last lock may have been granted at this moment
-		unlockBriefly(ctx, t, undoLocks(b))
+	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
+		unlockBriefly(ctx, t, unlockOpsOf(b))
 	case deadlock || refused && (lock.TimedOut || scans):
 		unlockBatch(ctx, t, b)
 	}
@@ -264,12 +264,12 @@ func unlockFailed(ctx context.Context, t *Txn, b *kv.Batch, err error) {
 // unlockBatch releases the locks that a batch may have taken before one was refused.
 func unlockBatch(ctx context.Context, t *Txn, b *kv.Batch) {
 	if len(b.Ops) > 1 || b.Ops[0].Kind == kv.OpScan {
-		unlockBriefly(ctx, t, undoLocks(b))
+		unlockBriefly(ctx, t, unlockOpsOf(b))
 	}
 }
 
-// undoLocks returns the operations that release the locks of a batch.
-func undoLocks(b *kv.Batch) (ops []kv.Op) {
+// unlockOpsOf returns the operations that release the locks of a batch.
+func unlockOpsOf(b *kv.Batch) (ops []kv.Op) {
 	for i := range b.Ops {
 		if o := &b.Ops[i]; o.Lock != kv.LockNone && o.Seq != 0 {
 			ops = append(ops, kv.Op{Kind: kv.OpUnlock, Key: o.Key, EndKey: o.EndKey, UnlockFrom: o.Seq})

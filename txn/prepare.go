@@ -227,7 +227,8 @@ func (db *DB) FinishPrepared(ctx context.Context, rec *kv.TxnRecord, commit bool
 			lost = err
 		case lost != nil && !kv.IsLate(err):
 			return lost // the earlier attempt may have succeeded, and the record may be gone for this reason
-		case !commit && unanswered(err): // the sender does not report a lost answer to an abort, because it may repeat one
+		case !commit && unanswered(err):
+			// An abort is safe to repeat, so the sender does not report its lost answer as ambiguous. It may still have taken effect.
 			return &kv.AmbiguousError{Cause: err}
 		default:
 			return err

@@ -261,14 +261,14 @@ func (c *conn) send(ctx context.Context, b *kv.Batch) error {
 	if err != nil {
 		return err
 	}
-	if grace > 0 && ctx.Err() != nil {
+	if grace > 0 && ctx.Err() != nil { // the wait has only ordered the read before the release
 		return &dist.SendError{Node: c.node, Sent: true, Cause: ctx.Err()}
 	}
 	return c.d.result(ctx, c.node, r, b)
 }
 
-// lockGrace is how long a cancelled locking read waits until the other node has ended it. The caller releases its locks next. If that request
-// overtook the read, the read could still get a lock afterwards, which nobody would release.
+// lockGrace limits how long a cancelled locking read waits for the other node's reply. The caller releases its locks next. If the release
+// overtook the read, the read could get a lock that nobody releases.
 const lockGrace = 75 * time.Millisecond
 
 // result decodes the reply r into the batch b. It returns the batch's error, or a *dist.SendError if the reply is malformed.

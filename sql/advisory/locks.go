@@ -104,11 +104,13 @@ type holder struct {
 	txn *txn.Txn
 	// locks is the number of keys that it has locked.
 	locks int
-	// dropped has the keys whose locks the next call of free releases. The value is 0, or heldLock.sharedAt if a shared lock stays.
+	// dropped has the keys whose locks must still be released or downgraded. The value is 0, or heldLock.sharedAt if a shared lock stays.
 	dropped map[string]uint32
-	// stalled means that the release of dropped has failed. It is repeated with the next change of dropped, or while the session is idle.
+	// stalled means that the release of dropped has failed. It is repeated when dropped changes, when the session locks one of these
+	// keys, and while the session is idle.
 	stalled bool
-	// retired means that the holder takes no new keys. A request that has failed can still arrive, and would release such a key again.
+	// retired means that the holder takes no new keys. It has lost a lock, or a release has failed. A late copy of that release would
+	// unlock a key that the holder had locked again.
 	retired bool
 	// lost means that another session may have acquired one of its locks.
 	lost bool

@@ -69,7 +69,7 @@ func (m *memoizeOp) Open() error {
 		if err != nil {
 			return err
 		}
-		m.key = types.AppendElement(m.key, k.Type(), d)
+		m.key = types.AppendNullable(m.key, k.Type(), d)
 	}
 	if res, ok := m.results[string(m.key)]; ok {
 		m.stats.Hits++

@@ -167,7 +167,7 @@ func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, 
 // is compared as one value, in which NULL fields are equal: that of a named type, of a subquery, or inside of ROW(...).
 func ConstructedRow(e Expr) (*RowExpr, bool) {
 	row, ok := e.(*RowExpr)
-	return row, ok && row.T.OID == types.OIDRecord && !row.OfColumns
+	return row, ok && row.T.OID == types.OIDRecord && !row.WholeRow
 }
 
 func errRowSizes() error {
@@ -677,7 +677,7 @@ func NewFieldSelect(arg Expr, name string) (Expr, error) {
 	for i, f := range t.Fields {
 		if f.Name == name {
 			// A selected text can have another collation than the expression of the field, and a selected row is no longer a constructor.
-			if row, ok := arg.(*RowExpr); ok && (row.OfColumns || f.Type.CollationOf() == 0 && f.Type.OID != types.OIDRecord) {
+			if row, ok := arg.(*RowExpr); ok && (row.WholeRow || f.Type.CollationOf() == 0 && f.Type.OID != types.OIDRecord) {
 				return row.Fields[i], nil
 			}
 			return &FieldSelect{Arg: arg, Index: i, T: f.Type, Name: name}, nil

@@ -221,8 +221,8 @@ type RowExpr struct {
 	T      *types.T
 	// Converted is the composite type to which Coerce has converted the row, or nil. Stored expressions need it.
 	Converted *types.T
-	// OfColumns says that the fields are the columns of an item in FROM. The statement has named this item, and has not written ROW.
-	OfColumns bool
+	// WholeRow means that the expression refers to the whole row of an item in FROM, and is not ROW(...).
+	WholeRow bool
 }
 
 // Subscript is an array element or slice, a jsonb member, or a part of an extension's value.

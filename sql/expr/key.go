@@ -48,7 +48,7 @@ func writeConstKey(b *strings.Builder, t *types.T, d types.Datum) {
 	if t.Elem != nil && t.Elem.OID == types.OIDRecord || t.OID == types.OIDRecord {
 		t = types.ByOID(t.OID) // without known fields, so that the form has their names and types
 	}
-	if form := types.AppendElement(nil, t, d); len(form) > constKeyBytesMax { // an expression can use one constant many times
+	if form := types.AppendNullable(nil, t, d); len(form) > constKeyBytesMax { // an expression can use one constant many times
 		fmt.Fprintf(b, "=%x", sha256.Sum256(form))
 	} else {
 		fmt.Fprintf(b, ":%d:%s", len(form), form)

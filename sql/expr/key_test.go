@@ -31,7 +31,7 @@ func TestKeyCoversFields(t *testing.T) {
 		{&InList{}, "List HasNull Not ElemT", "Arg set"},
 		{&ScalarArray{}, "Op All Collation", "Left Right"},
 		{&ArrayExpr{}, "T", "Elems Nested"},
-		{&RowExpr{}, "T", "Fields Converted OfColumns"},
+		{&RowExpr{}, "T", "Fields Converted WholeRow"},
 		{&MinMax{}, "Greatest", "Args T"},
 		{&FieldSelect{}, "Index", "Arg T Name"},
 		{&Subscript{}, "Index", "Arg T"},

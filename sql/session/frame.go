@@ -7,8 +7,8 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
 
@@ -19,7 +19,8 @@ import (
 //	functions, triggers, views, policies, checks, defaults     caller's      caller's
 //	queries of cursors                                         fetcher's     fetcher's
 //	SECURITY DEFINER functions                                 owner         FixedRole
-//	actions of foreign keys, elements of CREATE SCHEMA         owner         FixedRole
+//	actions of foreign keys                                    owner         FixedRole, often UntrustedPath
+//	elements of CREATE SCHEMA                                  owner         FixedRole
 //	AFTER triggers, if another role has made the change        that role     FixedRole
 //	scripts of trusted extensions                              root          FixedRole
 //	index expressions while an index is built, and REFRESH     owner         Restricted
@@ -155,8 +156,8 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 // schemas from the search path in which other roles could put functions.
 //
 // For example, Eve deletes a row, and ON DELETE CASCADE deletes one in another table, as its owner. Spanlite finds the old entries by calling the functions
-// of the indexes. If one of them calls lower(x), Eve's path could make this her own function. The path keeps public and the trusted schemas,
-// because many such functions rely on them.
+// of the indexes. If one of them calls lower(x), Eve's path could make this her own function. The path keeps the trusted schemas, because many
+// such functions rely on them. It always ends with public: a role that can create functions there can already mislead the owner's own sessions.
 func (s *State) WithTrustedPath(home catalog.ID, fn func() error) error {
 	if s.Limits&UntrustedPath == 0 {
 		return fn()
@@ -170,7 +171,7 @@ func (s *State) WithTrustedPath(home catalog.ID, fn func() error) error {
 		if err != nil {
 			return err
 		}
-		if schema != nil && !schema.Temporary() && (name == "public" || s.trusts(schema)) {
+		if schema != nil && !schema.Temporary() && s.trusts(schema) {
 			path = append(path, quote.Ident(name))
 		}
 	}

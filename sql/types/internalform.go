@@ -12,8 +12,9 @@ import (
 )
 
 // The binary form of the wire protocol cannot restore each value of a running query. It lacks the field names of an anonymous record. Its
-// reader refuses texts that are not UTF-8, such as the sort keys of a collation, and it checks domains again. So temporary files and messages
-// between nodes use the internal form. It is never stored, and has no version. Numbers are varints unless noted:
+// reader refuses texts that are not UTF-8, such as the sort keys of a collation, and it checks domains again. So temporary files, results from
+// other nodes and the keys of caches use the internal form, which its reader does not validate. The form is never stored. A change to it needs
+// a new version in sql/remote and sql/exec/scan. Numbers are varints unless noted:
 //
 //	integer, boolean    the number
 //	float               8 bytes, big-endian
@@ -50,9 +51,9 @@ func appendCounted(dst, b []byte) []byte {
 	return longbytes.Append(binary.AppendUvarint(dst, uint64(len(b))), b)
 }
 
-// AppendElement is like AppendInternal for a value that may be NULL. The result can be the key of a cache: two values have the same form
+// AppendNullable is like AppendInternal for a value that may be NULL. The result can be the key of a cache: two values have the same form
 // only if no function can tell them apart. For example, 1.0 equals 1.00, but is printed differently.
-func AppendElement(dst []byte, t *T, d Datum) []byte {
+func AppendNullable(dst []byte, t *T, d Datum) []byte {
 	if d.IsNull() {
 		return append(dst, 0)
 	}
@@ -85,7 +86,7 @@ func appendInternalArray(dst []byte, t *T, a *Array) []byte {
 		dst = binary.AppendVarint(binary.AppendVarint(dst, int64(dim.Len)), int64(dim.Lower))
 	}
 	for _, e := range a.Elems {
-		dst = AppendElement(dst, elem, e)
+		dst = AppendNullable(dst, elem, e)
 	}
 	return dst
 }
@@ -102,16 +103,16 @@ func appendInternalRecord(dst []byte, t *T, r *Record) []byte {
 	}
 	for i, f := range r.Fields {
 		if ft := r.FieldType(t, i); i < len(t.Fields) && ft == t.Fields[i].Type {
-			dst = AppendElement(append(dst, 0), ft, f)
+			dst = AppendNullable(append(dst, 0), ft, f)
 		} else {
-			dst = AppendElement(appendOwnType(dst, ft), shapeless(ft), f)
+			dst = AppendNullable(appendOwnType(dst, ft), shapeless(ft), f)
 		}
 	}
 	return dst
 }
 
-// ReadInternal reads a value that AppendInternal has appended with the type t. The result may alias the input. After an error, which in
-// keeps, the result is NULL.
+// ReadInternal reads a value that AppendInternal has appended with the type t. The result may alias the input. After an error, the result is NULL, and
+// in.Err returns the error.
 func ReadInternal(in *unpack.Reader, t *T, s *Settings) (d Datum) {
 	switch t = t.Basic(); {
 	case t.Family == FamInt, t.Family == FamBool:
@@ -137,8 +138,8 @@ func ReadInternal(in *unpack.Reader, t *T, s *Settings) (d Datum) {
 	return d
 }
 
-// ReadElement reads a value that AppendElement has appended.
-func ReadElement(in *unpack.Reader, t *T, s *Settings) Datum {
+// ReadNullable reads a value that AppendNullable has appended.
+func ReadNullable(in *unpack.Reader, t *T, s *Settings) Datum {
 	if in.Uvarint(1) == 0 {
 		return Null
 	}
@@ -174,7 +175,7 @@ func readInternalArray(in *unpack.Reader, t *T, s *Settings) *Array {
 	}
 	a.Elems = make([]Datum, n)
 	for i := range n {
-		a.Elems[i] = ReadElement(in, elem, s)
+		a.Elems[i] = ReadNullable(in, elem, s)
 	}
 	return a
 }
@@ -193,10 +194,10 @@ func readInternalRecord(in *unpack.Reader, t *T, s *Settings) *Record {
 		switch oid := OID(in.Uvarint(math.MaxUint32)); {
 		case oid != 0:
 			r.Types[i] = readOwnType(in, oid, s)
-			r.Fields[i] = ReadElement(in, shapeless(r.Types[i]), s)
+			r.Fields[i] = ReadNullable(in, shapeless(r.Types[i]), s)
 		case i < len(t.Fields):
 			r.Types[i] = t.Fields[i].Type
-			r.Fields[i] = ReadElement(in, r.Types[i], s)
+			r.Fields[i] = ReadNullable(in, r.Types[i], s)
 		default:
 			in.Fail(errInternalForm)
 		}

@@ -80,13 +80,13 @@ func TestInternalForm(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 0))
 	for range 20000 {
 		typ, d := randomValue(rng, scalars, 3)
-		form := AppendElement(nil, typ, d)
+		form := AppendNullable(nil, typ, d)
 		in := unpack.NewReader(form, ErrShort)
-		if got := ReadElement(&in, typ, s); in.Err() != nil || in.Len() > 0 || !sameValue(typ, d, got) {
+		if got := ReadNullable(&in, typ, s); in.Err() != nil || in.Len() > 0 || !sameValue(typ, d, got) {
 			t.Fatalf("%s: %x is not restored: %v", typ, form, in.Err())
 		}
 		in = unpack.NewReader(form[:rng.IntN(len(form))], ErrShort)
-		if ReadElement(&in, typ, s); in.Err() == nil {
+		if ReadNullable(&in, typ, s); in.Err() == nil {
 			t.Fatalf("%s: a prefix of %x is accepted", typ, form)
 		}
 	}

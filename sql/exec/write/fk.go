@@ -216,7 +216,7 @@ func (q *constraintQueue) check(w *writer, fk *catalog.ForeignKey, row types.Row
 	if !c.late && len(q.checks) >= len(w.t.ForeignKeys) {
 		k := binary.LittleEndian.AppendUint32(q.keyBuffer(), uint32(fk.OID))
 		for i, d := range values {
-			k = types.AppendElement(k, w.t.Column(fk.Columns[i]).Type, d)
+			k = types.AppendNullable(k, w.t.Column(fk.Columns[i]).Type, d)
 		}
 		if at, ok := q.seen[string(k)]; ok {
 			if c.rowKeys == nil {

@@ -317,7 +317,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
 	if was.exclusive && (!x.State.Readable() || w.userDefined[i]) {
 		if removes, err = w.ownsEntry(i, was.key, was.value); err != nil || same && !removes {
-			return err // the index build will report the duplicate, if the other row still exists then
+			return err // another row's entry stays; an index build reports the duplicate, if this row still exists then
 		}
 	}
 	if same && inserts {
@@ -341,8 +341,8 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 
 // ownsEntry reports whether a changing row must write the key of its index entry. While a unique index is being built, another
 // row with the same values may have its entry at this key. That entry must stay, because otherwise the index would lack the other
-// row. ownsEntry locks the key, so that the result remains valid. The key can also be that of another row if a function of the index has
-// returned another result than before, for example under another search path.
+// row. The same can happen if a function of the index returns another result than before, for example under another search path. ownsEntry
+// locks the key, so that the result remains valid.
 //
 // If there is no entry at the key, the result is true, and the caller writes an entry or a deletion. This write is necessary
 // because the index build may have read the row before the change. Without it, the build could insert an entry for the old row at

@@ -15,7 +15,7 @@ import (
 //	integer  8 bytes, big-endian
 //	flag     1 byte, 0 or 1
 //	text     4 bytes length, bytes
-//	datum    as by types.AppendElement
+//	datum    as by types.AppendNullable
 //
 // Each aggregate defines the order. The bytes contain no types, because sender and receiver run the same plan.
 
@@ -51,7 +51,7 @@ func (r *partialReader) numeric(parse func(string) (types.Numeric, error)) types
 }
 
 func (r *partialReader) datum(ec *ctx, t *types.T) datum {
-	return types.ReadElement(&r.Reader, t, ec.Settings)
+	return types.ReadNullable(&r.Reader, t, ec.Settings)
 }
 
 // end returns the bytes after the state, or the first error.

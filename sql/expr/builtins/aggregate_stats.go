@@ -30,7 +30,7 @@ func (s *intervalSum) result(*ctx) (datum, error) {
 }
 
 func (s *intervalSum) partial(dst []byte) ([]byte, bool) {
-	return types.AppendElement(appendI64(dst, s.n), interval, types.NewInterval(s.sum)), true
+	return types.AppendNullable(appendI64(dst, s.n), interval, types.NewInterval(s.sum)), true
 }
 
 func (s *intervalSum) merge(ec *ctx, src []byte) ([]byte, error) {

@@ -501,7 +501,7 @@ func (s *extremeState) AppendPartial(dst []byte, g int) ([]byte, bool) {
 	if s.t.ContainsFunc(func(t *types.T) bool { return t.OID == types.OIDRecord }) {
 		return dst, false // the fields of an anonymous record may have types that only the catalog knows
 	}
-	return types.AppendElement(dst, s.t, s.best[g]), true
+	return types.AppendNullable(dst, s.t, s.best[g]), true
 }
 
 func (s *extremeState) MergePartial(ec *ctx, g int, src []byte) ([]byte, error) {

@@ -75,8 +75,9 @@ func (x inliner) expression() expr.Expr {
 	if f.ReturnsSet || len(f.Outputs()) > 0 || f.Result.Family == types.FamRecord {
 		return nil
 	}
-	// In a call, all parameters and the result have the combined collation of the arguments, and no collation leaves the body.
-	if b.mayCollate(c.Args) && slices.ContainsFunc(c.Args, x.hasCollatedPart) || collation.In(c.T) {
+	// A call gives its parameters and its result the combined collation of the arguments. An inlined body would keep each argument's own
+	// collation, and pass on its own. So neither the arguments nor the body may have one.
+	if collation.In(c.T) || (b.mayCollate(c.Args) && slices.ContainsFunc(c.Args, x.hasCollatedPart)) {
 		return nil
 	}
 	q := x.body()

@@ -342,7 +342,7 @@ func (b *binder) wholeRow(it *nsItem, name ast.Expr) (expr.Expr, error) {
 	}
 	defer func(outer bool) { b.inRow = outer }(b.inRow)
 	b.inRow = true
-	row := &expr.RowExpr{OfColumns: true}
+	row := &expr.RowExpr{WholeRow: true}
 	var fields []types.Field
 	for _, c := range it.cols {
 		if c.hidden || c.added && it.kind == "join" {

@@ -179,7 +179,7 @@ func (b *binder) quantifiedQuery(all bool, x ast.Expr, q *ast.Select, pos ast.Po
 		var l expr.Expr
 		l, err = b.expr(x)
 		left = []expr.Expr{l}
-		if r, ok := l.(*expr.RowExpr); ok && !r.OfColumns {
+		if r, ok := l.(*expr.RowExpr); ok && !r.WholeRow {
 			left = r.Fields
 		}
 	}

@@ -33,8 +33,8 @@ func (p *Placement) Option(name string) *string {
 	return [len(PlacementOptions)]*string{&p.Replicas, &p.Constraints, &p.LeasePreferences, &p.Survive}[at]
 }
 
-// MaintenanceSettings apply during REINDEX and REFRESH, and whenever a role has code run as an owner whose rights it lacks. It could
-// otherwise use the search path to make this code call its own functions.
+// MaintenanceSettings apply during REINDEX and REFRESH. They also apply when DDL runs code as an owner whose rights the current role lacks.
+// This role could otherwise use the search path to make this code call its own functions.
 var MaintenanceSettings = []catalog.Param{{Name: "search_path", Value: "pg_catalog, pg_temp"}}
 
 // ChangeSettings applies SET or RESET to a list of settings.

@@ -245,7 +245,8 @@ func rebuildRowIndex(x *change.Txn, t *catalog.Table, ix *catalog.Index) error {
 	// The build runs the casts of the changed type as the owner of the table, and its errors show the values of rows.
 	if !x.Owns(t.Head()) {
 		return sqlstate.New(sqlstate.InsufficientPrivilege, "must be owner of table %s", t.Name).
-			WithDetail("Index %q computes from a row type that this statement changes, and must be rebuilt.", ix.Name)
+			WithDetail("Index %q computes from a row type that this statement changes, and must be rebuilt.", ix.Name).
+			WithHint("Drop the index first, or run the statement as a role that also owns the table.")
 	}
 	id, err := x.NewID()
 	if err != nil {
