@@ -51,6 +51,8 @@ type Column struct {
 	NotNull bool
 	// IsCtid marks the system column ctid, and the columns of subqueries and views that return it.
 	IsCtid bool
+	// Collated says that the column, or something that it is computed from, has a collation other than the default.
+	Collated bool
 	// View and ViewNum identify a view column. They are used to describe results.
 	View    catalog.ID
 	ViewNum catalog.AttNum
@@ -59,7 +61,7 @@ type Column struct {
 // ShownAs describes a column of a subquery or WITH query that returns c. It keeps the table column of c, because clients receive
 // it in the description of the result.
 func (c Column) ShownAs(name string) Column {
-	out := Column{Name: name, T: c.T, IsCtid: c.IsCtid, View: c.View, ViewNum: c.ViewNum}
+	out := Column{Name: name, T: c.T, IsCtid: c.IsCtid, Collated: c.Collated, View: c.View, ViewNum: c.ViewNum}
 	switch {
 	case c.Rel == nil:
 	case c.Ord >= 0:

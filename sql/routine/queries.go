@@ -415,7 +415,12 @@ func (r *Runner) query(ec *expr.EvalContext, volatile bool, p Plan, args Argumen
 }
 
 func fieldsOf(p *plan.Physical) []types.Field {
-	return lists.Map(p.Result, func(c plan.ResultColumn) types.Field { return types.Field{Name: c.Name, Type: c.T} })
+	return lists.Map(p.Result, func(c plan.ResultColumn) types.Field {
+		if own := types.OID(c.Collation); own != 0 && own != c.T.CollationOf() {
+			return types.Field{Name: c.Name, Type: c.T.WithCollation(own)}
+		}
+		return types.Field{Name: c.Name, Type: c.T}
+	})
 }
 
 // perform runs a statement to its end. It returns the number of rows that the statement has returned or written.

@@ -461,7 +461,8 @@ func (b *binder) finishParams() ([]*types.T, error) {
 // newColumn adds a column that belongs to the current level.
 func (b *binder) newColumn(c plan.Column) plan.ColID {
 	noteName(b.md, c.T)
-	b.collated = b.collated || collation.In(c.T) || c.Rel != nil && c.Rel.Table != nil && c.Ord >= 0 && c.Rel.Table.Columns[c.Ord].Collation != 0
+	c.Collated = c.Collated || collation.In(c.T) || c.Rel != nil && c.Rel.Table != nil && c.Ord >= 0 && c.Rel.Table.Columns[c.Ord].Collation != 0
+	b.collated = b.collated || c.Collated
 	id := b.md.NewColumn(c)
 	b.owner = append(b.owner, b.level)
 	return id

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
@@ -94,4 +95,30 @@ func (b *binder) withIndexKey(x expr.Expr, err error) (expr.Expr, error) {
 		return collation.IndexKey(b.cat.Callables, c.Args[0]), nil
 	}
 	return x, err
+}
+
+// anyCollated reports whether one of the expressions is or contains a text, and has a part that has a collation other than the default. The answer for an
+// expression does not depend on the rest of the statement, so equal expressions stay equal.
+func anyCollated(b *binder, exprs ...expr.Expr) (found bool) {
+	if !b.collated {
+		return false
+	}
+	for _, e := range exprs {
+		if t := e.Type(); t.CollationOf() == 0 && t.Family != types.FamRecord && t.Family != types.FamArray {
+			continue
+		}
+		expr.Walk(e, func(e expr.Expr) bool {
+			switch e := e.(type) {
+			case *expr.Cast:
+				found = found || e.Collation != 0 || e.Column != nil && b.md.Columns[e.Column.Ordinal].Collated
+			case *expr.ColumnRef:
+				found = found || b.md.Columns[e.Ordinal].Collated
+			case *expr.Subquery:
+				found = found || slices.ContainsFunc(e.Plan.(*plan.Subplan).Cols, func(id plan.ColID) bool { return b.md.Columns[id].Collated })
+			}
+			found = found || collation.In(e.Type())
+			return !found
+		})
+	}
+	return found
 }

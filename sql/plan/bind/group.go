@@ -7,6 +7,7 @@ import (
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/lists"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
@@ -248,13 +249,14 @@ func (g *grouping) columns(e ast.Expr, targets []target) ([]int, error) {
 	if err := checkEquatable(x.Type(), e.Position()); err != nil {
 		return nil, err
 	}
-	var key int
 	if g.hasSets || expr.Has(x, expr.CallsVolatile) {
-		key = g.outputKey(x, output, targets)
-	} else {
-		key = g.key(x)
+		return []int{g.outputKey(x, output, targets)}, checkTargetCount(len(g.keys))
 	}
-	return []int{key}, checkTargetCount(len(g.keys))
+	keys := []int{g.key(x)}
+	if row, ok := x.(*expr.RowExpr); ok && row.WholeRow { // a subquery refers to such a row by its columns
+		keys = union(keys, lists.Map(row.Fields, g.key))
+	}
+	return keys, checkTargetCount(len(g.keys))
 }
 
 // inputsOf returns the columns that x uses, including those in the arguments of its set-returning calls.

@@ -77,7 +77,7 @@ func (x inliner) expression() expr.Expr {
 	}
 	// A call gives its parameters and its result the combined collation of the arguments. An inlined body would keep each argument's own
 	// collation, and pass on its own. So neither the arguments nor the body may have one.
-	if collation.In(c.T) || (b.mayCollate(c.Args) && slices.ContainsFunc(c.Args, x.hasCollatedPart)) {
+	if collation.In(c.T) || anyCollated(b, c.Args...) {
 		return nil
 	}
 	q := x.body()
@@ -159,24 +159,6 @@ func (x inliner) expression() expr.Expr {
 // mayCollate reports whether an argument may have a collation other than the default.
 func (b *binder) mayCollate(args []expr.Expr) bool {
 	return b.collated && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
-}
-
-// hasCollatedPart reports whether an expression has a COLLATE clause, or uses anything that may have a collation other than the default.
-func (x inliner) hasCollatedPart(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.Cast:
-			found = found || e.Collation != 0
-		case *expr.ColumnRef:
-			c := &x.b.md.Columns[e.Ordinal]
-			found = found || c.Rel == nil || c.Rel.Table == nil || c.Ord < 0 || c.Rel.Table.Columns[c.Ord].Collation != 0
-		case *expr.Subquery, *expr.OuterRef, *expr.CaseOperand, *expr.Param:
-			found = true
-		}
-		found = found || collation.In(e.Type())
-		return !found
-	})
-	return found
 }
 
 // inlineTable replaces the call of an SQL function in FROM by its query, so that conditions and limits reach the tables. It returns

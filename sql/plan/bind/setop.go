@@ -50,7 +50,7 @@ func (b *binder) combine(s *ast.SetOp, l, r *boundQuery) (*boundQuery, error) {
 			}
 		}
 		ts[i] = t
-		id := b.newColumn(plan.Column{Name: l.cols[i].name, T: t})
+		id := b.newColumn(plan.Column{Name: l.cols[i].name, T: t, Collated: b.md.Columns[l.cols[i].id].Collated || b.md.Columns[r.cols[i].id].Collated})
 		if b.positions.SetOps == nil {
 			b.positions.SetOps = map[plan.ColID]ast.Pos{}
 		}

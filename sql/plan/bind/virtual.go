@@ -66,7 +66,7 @@ func virtualColumn(e expr.Expr) plan.ColID {
 
 // columnFor adds a column for the value of x. If x is a virtual column, the client receives its table with the result.
 func (b *binder) columnFor(name string, x expr.Expr) plan.ColID {
-	col := plan.Column{Name: name, T: x.Type()}
+	col := plan.Column{Name: name, T: x.Type(), Collated: anyCollated(b, x)}
 	if id := virtualColumn(x); id != plan.NoCol {
 		col.View, col.ViewNum = b.md.Columns[id].View, b.md.Columns[id].ViewNum
 	}

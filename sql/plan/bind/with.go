@@ -152,7 +152,7 @@ func (b *binder) cteRef(sc *cteScope, te *ast.TableRef) (plan.Node, []*nsItem, e
 	var ids []plan.ColID
 	for i, id := range sc.cte.Cols {
 		src := b.md.Columns[id]
-		col := plan.Column{Name: sc.names[i], T: src.T}
+		col := plan.Column{Name: sc.names[i], T: src.T, Collated: src.Collated}
 		if !sc.working && sc.cte.Rec == nil {
 			col = src.ShownAs(sc.names[i])
 		}
@@ -197,7 +197,8 @@ func (b *binder) recursiveCTE(c *ast.CTE) (err error) {
 	// The columns of a recursive query get new ColIDs.
 	own := &plan.Project{Input: base.node}
 	for i, oc := range base.cols {
-		id := b.newColumn(plan.Column{Name: sc.names[i], T: b.md.Columns[oc.id].T.Shapeless()}) // the other term may have other records
+		src := b.md.Columns[oc.id]
+		id := b.newColumn(plan.Column{Name: sc.names[i], T: src.T.Shapeless(), Collated: src.Collated}) // the other term may have other records
 		own.Items = append(own.Items, plan.Item{ID: id, Expr: b.md.Ref(oc.id)})
 		cte.Cols[i] = id
 	}

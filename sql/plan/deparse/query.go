@@ -334,7 +334,7 @@ func (p *printer) core(c *ast.SelectCore, form queryForm) {
 func (p *printer) grouping(e ast.Expr, c *ast.SelectCore) {
 	set, ok := e.(*ast.GroupingSet)
 	if !ok {
-		if row, isRow := e.(*ast.Row); isRow {
+		if row, isRow := e.(*ast.Row); isRow && !row.Explicit {
 			p.w("(")
 			p.list(len(row.Elems), func(i int) { p.groupKey(row.Elems[i], c) })
 			p.w(")")
@@ -346,7 +346,7 @@ func (p *printer) grouping(e ast.Expr, c *ast.SelectCore) {
 	p.w([...]string{ast.GroupingRollup: "ROLLUP", ast.GroupingCube: "CUBE", ast.GroupingSets: "GROUPING SETS "}[set.Kind], "(")
 	p.list(len(set.Items), func(i int) {
 		item := set.Items[i]
-		if set.Kind == ast.GroupingSets && !ast.Is[*ast.GroupingSet](item) && !ast.Is[*ast.Row](item) {
+		if row, isRow := item.(*ast.Row); set.Kind == ast.GroupingSets && !ast.Is[*ast.GroupingSet](item) && (!isRow || row.Explicit) {
 			p.w("(")
 			p.groupKey(item, c)
 			p.w(")")

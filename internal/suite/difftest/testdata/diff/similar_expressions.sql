@@ -79,3 +79,29 @@ select string_agg(s, '' order by s) from json_to_recordset('[{"s": "a"}, {"s": "
 select * from json_to_recordset('[]') u (s text collate nosuch);
 select rank('B' collate "und-x-icu") within group (order by s), rank('B' collate "C") within group (order by w) from (select s, s collate "und-x-icu" as w from t) q;
 select (row('A'::text collate "default")).f1 = a, (row(d collate ci)).f1 = 'a' collate "C" from words order by d;
+
+-- A call is inlined or not because of its own arguments, wherever they come from.
+create function up(text) returns text language sql immutable as 'select upper($1)';
+select up(e), count(*) from unnest(array['a']) e where exists (select from words) group by rollup (e, up(e)) order by 1, 2;
+select distinct up(e), e collate "C" from unnest(array['a', 'b']) e order by up(e);
+-- @each source = select a from words | select concat(a) from words | select 'a' collate ci union all select 'b' | values ('a' collate ci) | select max(a) from words | select unnest(array[s collate ci]) from t | select (select s collate ci from t limit 1)
+select count(*) from ({source}) q (w) where constant(w) = 'X';
+with q (w) as materialized ({source}) select count(*) from q where either('ABC', w);
+
+-- A subquery can use a grouped row, and the definition of a view keeps ROW.
+select o, (select to_json(o)::text) from o group by o order by o;
+create view grouped as select count(*) from o group by row(id, v), rollup (row(id, 1)), grouping sets (row(v, id), id);
+select pg_get_viewdef('grouped');
+
+-- The fields of a record variable keep the collations of their columns.
+create table mixed (i text collate ci, x text collate "und-x-icu");
+insert into mixed values ('U1', 'U1');
+do $$
+declare r record;
+begin
+  select * into r from mixed;
+  raise notice '% %', r.i = 'u1', r.x < 'a';
+  for r in execute 'select * from mixed' loop
+    raise notice '% %', r.i = 'u1', r.x < 'a';
+  end loop;
+end $$;
