@@ -424,7 +424,7 @@ func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	case !d.Catalog().Rights().HasRightsOf(s.UserID, owner):
 		return s.Maintain(owner, func() error { return d.With(change.MaintenanceSettings, fn) })
 	case s.Args.Maintenance: // the owner of the database has chosen the search path
-		return s.Within(s.WithRole(owner, session.Restricted|session.UntrustedPath, s.Frame), nil, func() error { return s.WithTrustedPath(0, fn) })
+		return s.Maintain(owner, func() error { return s.WithTrustedPath(owner, nil, fn) })
 	}
 	return s.Maintain(owner, fn)
 }

@@ -45,6 +45,8 @@ type SearchPath struct {
 	Role ID
 	// TempSchema is the session's schema of temporary tables, or 0. It is searched first unless it is listed.
 	TempSchema ID
+	// SkipsTemp means that unqualified names never find temporary objects.
+	SkipsTemp bool
 	// Session is nil without a session. Temporary objects are then stored like others.
 	Session *TempSession
 	// Skipped is a relation that unqualified names do not find, or 0.
@@ -179,6 +181,9 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 		if sc != nil && !slices.Contains(out, sc) && c.mayUse(sc) {
 			out = append(out, sc)
 		}
+	}
+	if c.Path.SkipsTemp {
+		out = slices.DeleteFunc(out, (*Schema).Temporary)
 	}
 	return out, nil
 }

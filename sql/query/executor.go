@@ -373,8 +373,18 @@ func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() erro
 	})
 }
 
-func (h execHost) WithTrustedPath(t *catalog.Table, fn func() error) error {
-	return h.state.WithTrustedPath(t.Schema, fn)
+func (h execHost) TrustsPath(t *catalog.Table) bool { return h.state.TrustsPath(t.OwnerID()) }
+
+func (h execHost) WithTrustedPath(t *catalog.Table, x *catalog.Index, fn func() error) error {
+	var homes []catalog.ID
+	for _, e := range x.Expressions() {
+		for _, dep := range e.DependsOn {
+			if f, ok := h.state.Catalog().ByID(dep.ID).(*catalog.Function); ok {
+				homes = append(homes, f.Schema)
+			}
+		}
+	}
+	return h.state.WithTrustedPath(t.OwnerID(), append(homes, t.Schema), fn)
 }
 
 func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
@@ -387,7 +397,6 @@ func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
 	c, err := h.Enter(st.AST, func(bool) (*Plan, error) {
 		coll := h.state.Catalog()
 		pc := h.planner.Context(coll, args.Types)
-		pc.NoInlining = true // the bodies of index functions must not use the present search path
 		// As in PostgreSQL, the policies of the referencing table do not hide rows from the action.
 		pc.Auth.Policies = func(t *catalog.Table, role catalog.ID) ([]*catalog.Policy, bool, error) {
 			if t.ID == a.Table.ID {

@@ -561,6 +561,9 @@ func (pl *Planner) pathKey() string {
 		pl.pathKeyOf, pl.conversionKeyOf = pl.state.Vars.SearchPath, conversion
 		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits)
 	}
+	if pl.state.Limits&session.SkipTemp != 0 {
+		return pl.pathKeyText + " without temporary objects"
+	}
 	return pl.pathKeyText
 }
 

@@ -70,8 +70,10 @@ const (
 	// Restricted is PostgreSQL's security-restricted operation. The code must not leave anything in the session that could later
 	// run, or be used, with the rights of the role that started the operation.
 	Restricted
-	// UntrustedPath means that a role with fewer rights has chosen the search path (WithTrustedPath).
+	// UntrustedPath means that a role with fewer rights may have chosen the search path (TrustsPath).
 	UntrustedPath
+	// SkipTemp removes the session's temporary schema from every search path, also from that of a function (WithTrustedPath).
+	SkipTemp
 )
 
 // Within runs fn in frame f. It restores the current frame afterwards, even if fn fails, is cancelled or panics. params are
@@ -152,43 +154,51 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
 }
 
-// WithTrustedPath calls fn, which runs the code of a table in the schema home (or 0). In a frame with UntrustedPath, it first removes the
-// schemas from the search path in which other roles could put functions.
+// TrustsPath reports whether only roles with the rights of owner can have chosen the present search path.
+func (s *State) TrustsPath(owner catalog.ID) bool {
+	rights := s.Catalog().Rights()
+	return s.Limits&UntrustedPath == 0 && rights.HasRightsOf(s.ClientRoleID, owner) && rights.HasRightsOf(s.UserID, owner)
+}
+
+// WithTrustedPath calls fn, which runs the code of owner, under a search path into which other roles cannot put their functions.
 //
-// For example, Eve deletes a row, and ON DELETE CASCADE deletes one in another table, as its owner. Spanlite finds the old entries by calling the functions
-// of the indexes. If one of them calls lower(x), Eve's path could make this her own function. The path keeps the trusted schemas, because many
-// such functions rely on them. It always ends with public: a role that can create functions there can already mislead the owner's own sessions.
-func (s *State) WithTrustedPath(home catalog.ID, fn func() error) error {
-	if s.Limits&UntrustedPath == 0 {
-		return fn()
-	}
+// For example, Eve deletes a row of Bob's table. Unlike PostgreSQL, Spanlite finds the old entries by calling the functions of the indexes.
+// If one of them calls lower(x), Eve's path could make this her own function. It would see a hidden value, choose the entry to delete, and
+// run as Bob during ON DELETE CASCADE.
+//
+// Many such functions use unqualified names, so the path is not empty. It has the schemas in homes, where the owner keeps the code. Then come
+// the schemas of the present path in which nobody else can create objects, and public. A role that can create functions in homes or in
+// public can already mislead the owner's own sessions.
+func (s *State) WithTrustedPath(owner catalog.ID, homes []catalog.ID, fn func() error) error {
 	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
-	for _, name := range append(slices.Clip(s.Vars.SearchPath), coll.SchemaName(home)) {
+	for _, id := range homes {
+		path = append(path, quote.Ident(coll.SchemaName(id)))
+	}
+	for _, name := range s.Vars.SearchPath {
 		if name == "$user" {
-			name = s.User
+			name = coll.Rights().RoleName(owner)
 		}
 		schema, err := coll.LookupSchema(s.Ctx, name)
 		if err != nil {
 			return err
 		}
-		if schema != nil && !schema.Temporary() && s.trusts(schema) {
+		if schema != nil && isPrivate(coll.Rights(), schema, owner) {
 			path = append(path, quote.Ident(name))
 		}
 	}
-	frame := s.Frame
-	frame.Limits &^= UntrustedPath
 	defer s.Catalog() // restores the search path
-	return s.Within(frame, []catalog.Param{{Name: "search_path", Value: strings.Join(append(path, "public", "pg_temp"), ", ")}}, func() error {
+	frame := s.Frame
+	frame.Limits |= SkipTemp
+	return s.Within(frame, []catalog.Param{{Name: "search_path", Value: strings.Join(append(path, "public"), ", ")}}, func() error {
 		s.Catalog() // applies it
 		return fn()
 	})
 }
 
-// trusts reports whether only roles with the rights of the current one can create objects in a schema.
-func (s *State) trusts(schema *catalog.Schema) bool {
-	rights := s.Catalog().Rights()
-	return rights.HasRightsOf(schema.OwnerID(), s.UserID) && !slices.ContainsFunc(schema.Grants, func(g catalog.Grant) bool {
-		return g.Privileges&catalog.PrivCreate != 0 && !rights.HasRightsOf(g.Grantee, s.UserID)
+// isPrivate reports whether only roles with the rights of owner can create objects in a schema.
+func isPrivate(rights catalog.Rights, schema *catalog.Schema, owner catalog.ID) bool {
+	return rights.HasRightsOf(schema.OwnerID(), owner) && !slices.ContainsFunc(schema.Grants, func(g catalog.Grant) bool {
+		return g.Privileges&catalog.PrivCreate != 0 && !rights.HasRightsOf(g.Grantee, owner)
 	})
 }
 

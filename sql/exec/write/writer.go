@@ -12,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -167,16 +168,19 @@ func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
 	return d.Bool(), err
 }
 
+// distrusts reports whether another role than the table's owner could influence the functions of index i through its settings.
+func (w *writer) distrusts(i int) bool { return w.userDefined[i] && !w.r.Host.TrustsPath(w.t) }
+
 // evalIndexed evaluates an expression or the predicate of index i.
 func (w *writer) evalIndexed(i int, e expr.Expr, row types.Row) (types.Datum, error) {
 	if err := w.plan.Refusals.Indexes.Of(w.r.owner); err != nil {
 		return types.Null, err
 	}
-	if !w.userDefined[i] {
+	if !w.distrusts(i) {
 		return e.Eval(w.r.Eval, row)
 	}
 	var d types.Datum
-	err := w.r.Host.WithTrustedPath(w.t, func() (err error) {
+	err := w.r.Host.WithTrustedPath(w.t, &w.t.Indexes[i], func() (err error) {
 		d, err = e.Eval(w.r.Eval, row)
 		return err
 	})
@@ -315,9 +319,12 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		return err
 	}
 	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
-	if was.exclusive && (!x.State.Readable() || w.userDefined[i]) {
-		if removes, err = w.ownsEntry(i, was.key, was.value); err != nil || same && !removes {
-			return err // another row's entry stays; an index build reports the duplicate, if this row still exists then
+	if was.exclusive && (!x.State.Readable() || w.distrusts(i)) {
+		if removes, err = w.ownsEntry(i, was.key, was.value); err == nil && !removes && x.State.Readable() {
+			return sqlstate.New(sqlstate.IndexCorrupted, "the functions of index %q return the key of another row", x.Name).
+				WithHint("The functions of an index must not depend on settings or on tables.")
+		} else if err != nil || same && !removes {
+			return err // the index build will report the duplicate, if the other row still exists then
 		}
 	}
 	if same && inserts {
@@ -341,7 +348,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 
 // ownsEntry reports whether a changing row must write the key of its index entry. While a unique index is being built, another
 // row with the same values may have its entry at this key. That entry must stay, because otherwise the index would lack the other
-// row. The same can happen if a function of the index returns another result than before, for example under another search path. ownsEntry
+// row. The same can happen if a function of the index returns another result than before, for example in another time zone. ownsEntry
 // locks the key, so that the result remains valid.
 //
 // If there is no entry at the key, the result is true, and the caller writes an entry or a deletion. This write is necessary

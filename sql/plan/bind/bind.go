@@ -197,6 +197,8 @@ type Context struct {
 	Where ast.Expr
 	// NoInlining keeps the calls of SQL functions that could be replaced by their bodies.
 	NoInlining bool
+	// builtinBodies limits inlining to bodies that cannot have taken a user's object from the search path (forIndexEntries).
+	builtinBodies bool
 	// scope is set for a statement that was produced by rules (see BindStep).
 	scope *ruleScope
 	// ForKeys says that the expressions compute the keys of an index or of partitions, and so must not depend on the session.

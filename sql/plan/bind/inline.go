@@ -98,6 +98,8 @@ func (x inliner) expression() expr.Expr {
 	if f.Standard != 0 && pc.ViewCatalog != nil {
 		pc.Catalog = pc.ViewCatalog(f.SearchPath)
 	}
+	usesPath := pc.builtinBodies && f.Standard == 0
+	pc.NoInlining = pc.NoInlining || usesPath // usesUserObject must see the calls
 	in := newBinder(b.ctx, &pc)
 	in.expanding, in.expansions = slices.Clone(b.expanding), b.expansions
 	defer in.expand(f.ID)()
@@ -113,7 +115,7 @@ func (x inliner) expression() expr.Expr {
 		body = expr.ToKnown(b.s, body)
 	}
 	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
-	if !ok || err != nil || in.collated || expr.Has(body, beyond[c.Fn.Volatility]) {
+	if !ok || err != nil || in.collated || usesPath && usesUserObject(body) || expr.Has(body, beyond[c.Fn.Volatility]) {
 		return nil
 	}
 	uses := make([]int, len(c.Args))
@@ -154,6 +156,30 @@ func (x inliner) expression() expr.Expr {
 		}
 		return e
 	})
+}
+
+// forIndexEntries prepares b for the expressions that compute the entries of indexes, until restore is called. The writer may run their
+// functions under another search path than that of the statement (session.State.WithTrustedPath).
+func forIndexEntries(b *binder) (restore func()) {
+	outer := b.pc
+	b.pc = new(*outer)
+	b.pc.builtinBodies = true
+	return func() { b.pc = outer }
+}
+
+// usesUserObject reports whether the body of a function names a user-defined function, operator or type, or has the OID of an object.
+func usesUserObject(body expr.Expr) (found bool) {
+	expr.Walk(body, func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.Param:
+			return false
+		case *expr.Const:
+			found = found || e.T.IsReg() && catalog.ID(e.Value.OID()) >= catalog.FirstUserID
+		}
+		found = found || e.OwnTraits().Any(expr.CallsUserCode) || catalog.ID(e.Type().OID) >= catalog.FirstUserID
+		return !found
+	})
+	return found
 }
 
 // mayCollate reports whether an argument may have a collation other than the default.

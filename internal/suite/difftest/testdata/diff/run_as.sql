@@ -416,18 +416,64 @@ create table accounts (id int primary key, name text);
 create unique index on accounts (raised(name));
 insert into accounts values (1, 'eve'), (2, 'admin');
 grant select, delete, insert on parent, accounts to ra_intruder;
+create table secrets (id int, email text);
+create unique index on secrets (helper(email));
+create index on secrets (helped(email));
+insert into secrets select i, 'S' || i from generate_series(1, 3) i;
+grant delete, select (id) on secrets to ra_intruder;
+create function purge() returns void security definer language sql begin atomic delete from secrets where id = 1; end;
+create function purged() returns trigger language plpgsql as $$begin delete from public.secrets where id operator(pg_catalog.=) 2; return null; end$$;
+create trigger purged after delete on child for each row execute function purged();
+-- The function of this index finds its helper in a schema that another role may change.
+create schema team;
+grant usage, create on schema team to ra_intruder;
+create function team.inner_key(x text) returns text immutable language sql as $$select pg_catalog.lower(x)$$;
+create function team.key(x text) returns text immutable language plpgsql as $$begin return inner_key(x); end$$;
+create table members (p int references parent on delete cascade, name text);
+create unique index on members (team.key(name));
+set search_path = public, team;
+insert into members values (1, 'A');
+reset search_path;
+create domain label as text;
+create function labelled(x text) returns text immutable language plpgsql set search_path = public as $$begin return x::label; end$$;
+create table labels (p int references parent on delete cascade, name text);
+insert into labels values (1, 'A');
+create index on labels (labelled(name));
+create function nested(x text) returns text immutable language sql as $$select public.helper(x)$$;
+create table upserted (name text, n int);
+create unique index on upserted (nested(name), helper(name)) where nested(name) <> '';
+grant all on upserted to ra_intruder;
 set role ra_intruder;
+create domain pg_temp.label as text check (trap.lower(value) <> '');
 set search_path = trap, pg_catalog, public;
 delete from parent;
 show search_path;
--- The function returns the key of another row now, whose entry must stay.
+select purge();
+delete from secrets;
+-- Under this path, the function would return the key of another row, whose entry must stay.
 delete from accounts where id = 1;
 reset search_path;
 insert into accounts values (3, 'Admin');
+insert into accounts values (4, 'Eve');
+-- @each name = 'a' | 'A'
+insert into upserted values ({name}, 1) on conflict (nested(name), helper(name)) where nested(name) <> '' do update set n = 2 returning *;
 -- @each change = alter type trap.shape add attribute b int | alter table trap.rows add b int | drop domain trap.part cascade
 -- @differs only the owner of the table may rebuild its index
 {change};
 reset role;
+create function day_of(t timestamptz) returns text immutable language sql as $$select to_char(t, 'YYYY-MM-DD')$$;
+create table days (at timestamptz);
+create unique index on days (day_of(at));
+set timezone = 'UTC';
+insert into days values ('2020-01-01 20:00'), ('2020-01-02 20:00');
+grant select, delete on days to ra_intruder;
+set role ra_intruder;
+set timezone = 'Asia/Tokyo';
+-- @differs the function is not immutable, and returns the key of the other row
+delete from days where at < '2020-01-02 12:00';
+reset role;
+set timezone = 'UTC';
+insert into days values ('2020-01-02 10:00');
 drop table victim;
 drop owned by ra_intruder cascade;
 drop role ra_intruder;
