@@ -601,9 +601,8 @@ func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error) { return t
 func (testHost) HidesRows(*catalog.Table) bool                        { return false }
 func (testHost) Firing(int, int)                                      {}
 func (testHost) SchemaName(catalog.ID) string                         { return "public" }
-func (testHost) TrustsPath(*catalog.Table) bool                       { return true }
-func (testHost) WithTrustedPath(_ *catalog.Table, _ *catalog.Index, fn func() error) error {
-	return fn()
+func (testHost) ComputeIndexed(_ *catalog.Table, _ *catalog.Index, fn func() error) (bool, error) {
+	return true, fn()
 }
 func (testHost) AsOwner(_ *expr.EvalContext, _ *catalog.Table, fn func() error) error { return fn() }
 

@@ -36,6 +36,8 @@ type Metadata struct {
 	Failure     error
 	// HasNames says that a value has the type name, and thus the collation "C".
 	HasNames bool
+	// HasCollations says that the statement has a COLLATE clause, or a type or a column with a collation.
+	HasCollations bool
 }
 
 // Column describes the column with one ColID.

@@ -373,9 +373,10 @@ func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() erro
 	})
 }
 
-func (h execHost) TrustsPath(t *catalog.Table) bool { return h.state.TrustsPath(t.OwnerID()) }
-
-func (h execHost) WithTrustedPath(t *catalog.Table, x *catalog.Index, fn func() error) error {
+func (h execHost) ComputeIndexed(t *catalog.Table, x *catalog.Index, fn func() error) (trusted bool, err error) {
+	if h.state.TrustsPath(t.OwnerID()) {
+		return true, fn()
+	}
 	var homes []catalog.ID
 	for _, e := range x.Expressions() {
 		for _, dep := range e.DependsOn {
@@ -384,7 +385,7 @@ func (h execHost) WithTrustedPath(t *catalog.Table, x *catalog.Index, fn func() 
 			}
 		}
 	}
-	return h.state.WithTrustedPath(t.OwnerID(), append(homes, t.Schema), fn)
+	return false, h.state.WithTrustedPath(t.OwnerID(), append(homes, t.Schema), fn)
 }
 
 func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {

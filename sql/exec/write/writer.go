@@ -32,6 +32,8 @@ type writer struct {
 	indexOrds [][]int
 	// userDefined[i] is set if the expressions of Table.Indexes[i] use user-defined objects. Their functions may only claim to be immutable.
 	userDefined []bool
+	// trusted is the last result of Host.ComputeIndexed.
+	trusted bool
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
 	// pinned has the functions that triggerReads has chosen in this execution, by trigger.
@@ -168,22 +170,20 @@ func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
 	return d.Bool(), err
 }
 
-// distrusts reports whether another role than the table's owner could influence the functions of index i through its settings.
-func (w *writer) distrusts(i int) bool { return w.userDefined[i] && !w.r.Host.TrustsPath(w.t) }
-
 // evalIndexed evaluates an expression or the predicate of index i.
 func (w *writer) evalIndexed(i int, e expr.Expr, row types.Row) (types.Datum, error) {
 	if err := w.plan.Refusals.Indexes.Of(w.r.owner); err != nil {
 		return types.Null, err
 	}
-	if !w.distrusts(i) {
+	if !w.userDefined[i] {
 		return e.Eval(w.r.Eval, row)
 	}
 	var d types.Datum
-	err := w.r.Host.WithTrustedPath(w.t, &w.t.Indexes[i], func() (err error) {
+	trusted, err := w.r.Host.ComputeIndexed(w.t, &w.t.Indexes[i], func() (err error) {
 		d, err = e.Eval(w.r.Eval, row)
 		return err
 	})
+	w.trusted = trusted
 	return d, err
 }
 
@@ -319,7 +319,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		return err
 	}
 	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
-	if was.exclusive && (!x.State.Readable() || w.distrusts(i)) {
+	if was.exclusive && (!x.State.Readable() || w.userDefined[i] && !w.trusted) {
 		if removes, err = w.ownsEntry(i, was.key, was.value); err == nil && !removes && x.State.Readable() {
 			return sqlstate.New(sqlstate.IndexCorrupted, "the functions of index %q return the key of another row", x.Name).
 				WithHint("The functions of an index must not depend on settings or on tables.")

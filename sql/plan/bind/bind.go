@@ -330,8 +330,6 @@ type binder struct {
 	later []string
 	// positions are for errors that are found later.
 	positions collation.Positions
-	// collated says that the statement has a COLLATE clause, or a type with a collation.
-	collated bool
 	// If an outer join may have no row for a FROM item, wholeRow returns a CASE expression. optionalRows maps it to the record in
 	// its ELSE branch.
 	optionalRows map[expr.Expr]*expr.RowExpr
@@ -464,7 +462,7 @@ func (b *binder) finishParams() ([]*types.T, error) {
 func (b *binder) newColumn(c plan.Column) plan.ColID {
 	noteName(b.md, c.T)
 	c.Collated = c.Collated || collation.In(c.T) || c.Rel != nil && c.Rel.Table != nil && c.Ord >= 0 && c.Rel.Table.Columns[c.Ord].Collation != 0
-	b.collated = b.collated || c.Collated
+	b.md.HasCollations = b.md.HasCollations || c.Collated
 	id := b.md.NewColumn(c)
 	b.owner = append(b.owner, b.level)
 	return id

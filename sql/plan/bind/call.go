@@ -258,7 +258,7 @@ func (b *binder) setCall(c *expr.Call, pos ast.Pos) (expr.Expr, error) {
 			return b.ref(lv.sets[at][i].Cols[0], pos), nil
 		}
 	}
-	id := b.newColumn(plan.Column{Name: c.Fn.Name, T: c.T, Collated: anyCollated(b, c)})
+	id := b.newColumn(plan.Column{Name: c.Fn.Name, T: c.T, Collated: anyCollated(b.md, c)})
 	lv.sets[at] = append(lv.sets[at], plan.FuncItem{Call: c, Cols: []plan.ColID{id}, Whole: true})
 	return b.ref(id, pos), nil
 }
@@ -308,7 +308,7 @@ func (b *binder) aggregate(e *ast.FuncCall) (expr.Expr, error) {
 	if id, ok := target.aggKeys[key]; ok {
 		return b.ref(id, ast.NoPos), nil
 	}
-	id := b.newColumn(plan.Column{Name: e.Name.Name, T: ac.Call.T, Collated: anyCollated(b, ac.Call)})
+	id := b.newColumn(plan.Column{Name: e.Name.Name, T: ac.Call.T, Collated: anyCollated(b.md, ac.Call)})
 	b.owner[id] = target
 	if target.aggKeys == nil {
 		target.aggKeys = make(map[string]plan.ColID)
@@ -617,7 +617,7 @@ func (b *binder) windowCall(e *ast.FuncCall) (expr.Expr, error) {
 		return nil, err
 	}
 	useMovingState(&item)
-	item.ID = b.newColumn(plan.Column{Name: e.Name.Name, T: ac.Call.T, Collated: anyCollated(b, ac.Call)})
+	item.ID = b.newColumn(plan.Column{Name: e.Name.Name, T: ac.Call.T, Collated: anyCollated(b.md, ac.Call)})
 	lv.windows = append(lv.windows, windowUse{spec: spec, item: item})
 	return b.ref(item.ID, ast.NoPos), nil
 }

@@ -68,7 +68,7 @@ func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 	if b.storing() && c.ID >= catalog.FirstUserID {
 		e.OID, e.Collation.Schema = ast.OID(c.ID), b.cat.SchemaName(c.Schema)
 	}
-	b.collated = true
+	b.md.HasCollations = true
 	out := expr.NewCollate(x, types.OID(c.ID))
 	out.Pos = int32(e.Pos) + 1
 	return out, nil
@@ -76,7 +76,7 @@ func (b *binder) collate(e *ast.Collate, x expr.Expr) (expr.Expr, error) {
 
 // hasCollations reports whether the statement may have to compare texts by anything but their bytes.
 func (b *binder) hasCollations() bool {
-	return b.collated || b.md.HasNames || collation.HasLocale(b.cat.Callables)
+	return b.md.HasCollations || b.md.HasNames || collation.HasLocale(b.cat.Callables)
 }
 
 // noteName records in md if a value of type t has the collation of the type name.
@@ -99,8 +99,8 @@ func (b *binder) withIndexKey(x expr.Expr, err error) (expr.Expr, error) {
 
 // anyCollated reports whether one of the expressions is or contains a text, and has a part that has a collation other than the default. The answer for an
 // expression does not depend on the rest of the statement, so equal expressions stay equal.
-func anyCollated(b *binder, exprs ...expr.Expr) (found bool) {
-	if !b.collated {
+func anyCollated(md *plan.Metadata, exprs ...expr.Expr) (found bool) {
+	if !md.HasCollations {
 		return false
 	}
 	for _, e := range exprs {
@@ -110,11 +110,11 @@ func anyCollated(b *binder, exprs ...expr.Expr) (found bool) {
 		expr.Walk(e, func(e expr.Expr) bool {
 			switch e := e.(type) {
 			case *expr.Cast:
-				found = found || e.Collation != 0 || e.Column != nil && b.md.Columns[e.Column.Ordinal].Collated
+				found = found || e.Collation != 0 || e.Column != nil && md.Columns[e.Column.Ordinal].Collated
 			case *expr.ColumnRef:
-				found = found || b.md.Columns[e.Ordinal].Collated
+				found = found || md.Columns[e.Ordinal].Collated
 			case *expr.Subquery:
-				found = found || slices.ContainsFunc(e.Plan.(*plan.Subplan).Cols, func(id plan.ColID) bool { return b.md.Columns[id].Collated })
+				found = found || slices.ContainsFunc(e.Plan.(*plan.Subplan).Cols, func(id plan.ColID) bool { return md.Columns[id].Collated })
 			}
 			found = found || collation.In(e.Type())
 			return !found

@@ -33,7 +33,7 @@ func (b *binder) expr(e ast.Expr) (expr.Expr, error) {
 		err = types.CheckNestedFields(x.Type().NestedFields())
 	}
 	if err == nil {
-		b.collated = b.collated || collation.In(x.Type())
+		b.md.HasCollations = b.md.HasCollations || collation.In(x.Type())
 		noteName(b.md, x.Type())
 		if !b.pc.ForKeys && (b.level == nil || b.level.clause.name != inIndexKey.name) {
 			x = inSessionZone(b.s, x)

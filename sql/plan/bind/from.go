@@ -472,7 +472,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 	item := plan.FuncItem{Call: x}
 	name := ast.OutputName(e)
 	add := func(name string, t *types.T) {
-		id := b.newColumn(plan.Column{Name: name, T: t, Collated: anyCollated(b, x)})
+		id := b.newColumn(plan.Column{Name: name, T: t, Collated: anyCollated(b.md, x)})
 		item.Cols = append(item.Cols, id)
 		it.cols = append(it.cols, nsCol{name: name, id: id})
 	}
@@ -741,7 +741,7 @@ func (b *binder) joinUsing(j *plan.Join, registry *expr.Registry, using []ast.Na
 		if ref, ok := m.(*expr.ColumnRef); ok {
 			id = plan.ColID(ref.Ordinal)
 		} else if id = virtualColumn(m); id == plan.NoCol {
-			id = b.newColumn(plan.Column{Name: n.Text, T: t, Collated: anyCollated(b, m)})
+			id = b.newColumn(plan.Column{Name: n.Text, T: t, Collated: anyCollated(b.md, m)})
 			extra = append(extra, plan.Item{ID: id, Expr: m})
 		}
 		joined.cols = append(joined.cols, nsCol{name: n.Text, id: id})

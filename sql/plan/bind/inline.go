@@ -77,7 +77,7 @@ func (x inliner) expression() expr.Expr {
 	}
 	// A call gives its parameters and its result the combined collation of the arguments. An inlined body would keep each argument's own
 	// collation, and pass on its own. So neither the arguments nor the body may have one.
-	if collation.In(c.T) || anyCollated(b, c.Args...) {
+	if collation.In(c.T) || anyCollated(b.md, c.Args...) {
 		return nil
 	}
 	q := x.body()
@@ -115,7 +115,7 @@ func (x inliner) expression() expr.Expr {
 		body = expr.ToKnown(b.s, body)
 	}
 	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
-	if !ok || err != nil || in.collated || usesPath && usesUserObject(body) || expr.Has(body, beyond[c.Fn.Volatility]) {
+	if !ok || err != nil || in.md.HasCollations || usesPath && usesUserObject(body) || expr.Has(body, beyond[c.Fn.Volatility]) {
 		return nil
 	}
 	uses := make([]int, len(c.Args))
@@ -158,13 +158,12 @@ func (x inliner) expression() expr.Expr {
 	})
 }
 
-// forIndexEntries prepares b for the expressions that compute the entries of indexes, until restore is called. The writer may run their
+// forIndexEntries returns the context for the expressions that compute the entries of indexes. The writer may run their
 // functions under another search path than that of the statement (session.State.WithTrustedPath).
-func forIndexEntries(b *binder) (restore func()) {
-	outer := b.pc
-	b.pc = new(*outer)
-	b.pc.builtinBodies = true
-	return func() { b.pc = outer }
+func (pc *Context) forIndexEntries() *Context {
+	copied := *pc
+	copied.builtinBodies = true
+	return &copied
 }
 
 // usesUserObject reports whether the body of a function names a user-defined function, operator or type, or has the OID of an object.
@@ -184,7 +183,7 @@ func usesUserObject(body expr.Expr) (found bool) {
 
 // mayCollate reports whether an argument may have a collation other than the default.
 func (b *binder) mayCollate(args []expr.Expr) bool {
-	return b.collated && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
+	return b.md.HasCollations && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
 }
 
 // inlineTable replaces the call of an SQL function in FROM by its query, so that conditions and limits reach the tables. It returns
@@ -263,7 +262,7 @@ func (x inliner) isPlainQuery(pc Context, q *ast.Select, cols []plan.ColID) bool
 	defer trial.postponeDomains()()
 	trial.viewDepth = x.viewDepth()
 	bq, err := trial.query(q, queryOptions{})
-	if err != nil || trial.locks || trial.collated || trial.callsMayWrite || slices.ContainsFunc(trial.md.CTEs, func(c *plan.CTE) bool { return c.Modifies }) {
+	if err != nil || trial.locks || trial.md.HasCollations || trial.callsMayWrite || slices.ContainsFunc(trial.md.CTEs, func(c *plan.CTE) bool { return c.Modifies }) {
 		return false
 	}
 	_, ok := x.resultItems(bq, trial.md, cols)

@@ -606,7 +606,8 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		return nil, err
 	}
 	defer b.level.see(it)()
-	defer forIndexEntries(b)() // like the expressions with which these are compared
+	defer func(outer *Context) { b.pc = outer }(b.pc)
+	b.pc = b.pc.forIndexEntries() // like the expressions with which these are compared
 	for _, e := range oc.Elems {
 		if e.Column != "" {
 			at := slices.IndexFunc(columns, func(c viewColumn) bool { return c.name == e.Column })

@@ -157,7 +157,7 @@ func (b *binder) project(q *ast.Select, core *ast.SelectCore, node plan.Node, ta
 		}
 		if plan.Mentions(t.x, late) {
 			b.passInputs(p, t.x)
-			t.id = b.newColumn(plan.Column{Name: t.name, T: t.x.Type(), Collated: anyCollated(b, t.x)})
+			t.id = b.newColumn(plan.Column{Name: t.name, T: t.x.Type(), Collated: anyCollated(b.md, t.x)})
 		} else {
 			t.id = add(t.x, t.name)
 		}

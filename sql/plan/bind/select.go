@@ -353,7 +353,7 @@ func (b *binder) values(v *ast.Values, opt queryOptions) (*boundQuery, error) {
 			out.Rows[i][c] = column[i]
 		}
 		name := "column" + strconv.Itoa(c+1)
-		id := b.newColumn(plan.Column{Name: name, T: t, Collated: anyCollated(b, column...)})
+		id := b.newColumn(plan.Column{Name: name, T: t, Collated: anyCollated(b.md, column...)})
 		out.Cols = append(out.Cols, id)
 		bq.cols = append(bq.cols, outCol{name: name, id: id})
 	}

@@ -44,7 +44,7 @@ func (b *binder) expandVirtual(it *nsItem, t *catalog.Table) *nsItem {
 				present := &expr.IsNull{Arg: b.md.Ref(b.presence(it)), Not: true}
 				x = &expr.Case{Whens: []expr.When{{Cond: present, Result: x}}, Else: &expr.Const{T: c.Type}, T: c.Type}
 			}
-			b.collated = true
+			b.md.HasCollations = true
 			return &expr.Cast{Arg: x, T: c.Type, Implicit: true, Column: b.md.Ref(id)}, nil
 		})
 	}
@@ -66,7 +66,7 @@ func virtualColumn(e expr.Expr) plan.ColID {
 
 // columnFor adds a column for the value of x. If x is a virtual column, the client receives its table with the result.
 func (b *binder) columnFor(name string, x expr.Expr) plan.ColID {
-	col := plan.Column{Name: name, T: x.Type(), Collated: anyCollated(b, x)}
+	col := plan.Column{Name: name, T: x.Type(), Collated: anyCollated(b.md, x)}
 	if id := virtualColumn(x); id != plan.NoCol {
 		col.View, col.ViewNum = b.md.Columns[id].View, b.md.Columns[id].ViewNum
 	}

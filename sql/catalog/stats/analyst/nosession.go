@@ -22,9 +22,8 @@ func (noSession) Firing(int, int)                                        {}
 func (noSession) SchemaName(catalog.ID) string                           { return "" }
 func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string { return "" }
 func (noSession) RowID(context.Context, *catalog.Table) (int64, error)   { return 0, errNoSession }
-func (noSession) TrustsPath(*catalog.Table) bool                         { return false }
-func (noSession) WithTrustedPath(*catalog.Table, *catalog.Index, func() error) error {
-	return errNoSession
+func (noSession) ComputeIndexed(*catalog.Table, *catalog.Index, func() error) (bool, error) {
+	return false, errNoSession
 }
 func (noSession) AsOwner(*expr.EvalContext, *catalog.Table, func() error) error { return errNoSession }
 func (noSession) RunAction(*expr.EvalContext, *write.Action) error              { return errNoSession }
