@@ -117,6 +117,7 @@ func (r *retrier) attempt(run func(restarted bool) error, restarted, nested bool
 			a.CatchUps = catchUpsMax
 		}
 		defer func() { *a = session.Attempt{} }()
+		return r.block.blameLostLock(run(restarted))
 	}
 	return run(restarted)
 }

@@ -177,13 +177,31 @@ func (b *block) commit() error {
 	return nil
 }
 
+// blameLostLock replaces an error by a conflict if a lost lock may have caused it. For example, A locks a counter and takes the number 6.
+// A failover loses the lock, and B inserts an invoice with the same number. A could not commit anymore (I13), but its INSERT fails first,
+// with a violation that the lock should have ruled out. The client must get 40001 instead, so that it tries again.
+func (b *block) blameLostLock(err error) error {
+	s := b.state
+	if err == nil || s.Txn.KV == nil || !s.Txn.KV.Open() || !sqlstate.CodeOf(err).DependsOnRows() {
+		return err
+	}
+	_, lost := s.Txn.KV.VerifyLocks(s.Ctx)
+	if lost == nil {
+		_, lost = b.advisory.Verify(s.Ctx)
+	}
+	if txn.Retryable(lost) {
+		return lost
+	}
+	return err
+}
+
 // finishUserCode runs the deferred triggers and checks, and reads the cursors WITH HOLD to their end. A trigger can declare such a cursor, and
 // the query of a cursor can queue a trigger. So finishUserCode repeats both steps until neither has work. The transaction must not call
 // user-defined functions afterwards.
 func (b *block) finishUserCode() error {
 	for {
 		if err := b.checkDeferred(); err != nil {
-			return err
+			return b.blameLostLock(err)
 		}
 		cursors := b.portals.toHold()
 		if len(cursors) == 0 {

@@ -26,8 +26,8 @@ import (
 // the promise.
 const verifySlack = 100 * time.Millisecond
 
-// VerifyLocks is for a transaction whose locks protect the writes of another one. It returns the last timestamp at which that one may commit, or 0
-// if t has no locks. If a lock may have been lost, it returns a *kv.RetryError. It usually sends at most one request within the guarantee of a lock.
+// VerifyLocks returns a *kv.RetryError if a lock may have been lost. If the locks protect the writes of another transaction, deadline is the last
+// timestamp at which that one may commit. It is 0 if t has no locks. VerifyLocks usually sends at most one request within the guarantee of a lock.
 func (t *Txn) VerifyLocks(ctx context.Context) (deadline hlc.Timestamp, err error) {
 	if t.status != statusOpen {
 		return 0, ErrFinished

@@ -106,6 +106,29 @@ func testLostLockStaysLost(t *testing.T, seed uint64) {
 	}
 }
 
+// TestErrorAfterLostLock checks that a client is not told of a violation that its lock should have ruled out.
+func TestErrorAfterLostLock(t *testing.T) {
+	data := []string{cluster.HostName(1), cluster.HostName(2), cluster.HostName(3)}
+	for _, lock := range []string{"SELECT pg_advisory_xact_lock(1)", "SELECT FROM guard FOR UPDATE"} {
+		for _, write := range []string{"INSERT INTO t VALUES (1)", "SELECT 1 / (1 - count(*)) FROM t", "INSERT INTO deferred VALUES (1); COMMIT"} {
+			t.Run(lock+"/"+write, func(t *testing.T) {
+				Simulate(t, func(t *testing.T) {
+					c, s := withGatewayNode(t, cluster.Options{})
+					other := connect(t, c, 2)
+					exec(t, other, `CREATE TABLE guard AS SELECT 1; CREATE TABLE t (n int UNIQUE);
+						CREATE TABLE deferred (n int UNIQUE INITIALLY DEFERRED)`)
+					exec(t, s, "BEGIN ISOLATION LEVEL READ COMMITTED; "+lock)
+					c.Net.Partition([]string{cluster.HostName(gatewayNode)}, data)
+					exec(t, other, "BEGIN; "+lock+"; INSERT INTO t VALUES (1); INSERT INTO deferred VALUES (1); COMMIT")
+					c.Net.Heal()
+					_, err := s.Exec(t.Context(), write)
+					require.Equal(t, "40001", SQLState(err), "%v", err)
+				})
+			})
+		}
+	}
+}
+
 // TestLockSurvivesFailover kills the leaseholder of a lock whose holder is healthy, but has not renewed the lock since an earlier event.
 func TestLockSurvivesFailover(t *testing.T) {
 	events := map[string]func(*testing.T, *cluster.Cluster){
