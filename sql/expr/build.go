@@ -137,8 +137,8 @@ func (r *Registry) equality(s *types.Settings, construct string, a, b Expr) (*Ca
 
 // NewIsDistinct returns a IS [NOT] DISTINCT FROM b.
 func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, error) {
-	ra, oka := ConstructedRow(a)
-	rb, okb := ConstructedRow(b)
+	ra, oka := writtenRow(a)
+	rb, okb := writtenRow(b)
 	if oka && okb {
 		if len(ra.Fields) != len(rb.Fields) {
 			return nil, errRowSizes()
@@ -166,8 +166,14 @@ func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, 
 // ConstructedRow returns e if it is ROW(...). Such rows are compared field by field, and comparing a NULL field gives NULL. Any other row
 // is compared as one value, in which NULL fields are equal: that of a named type, of a subquery, or inside of ROW(...).
 func ConstructedRow(e Expr) (*RowExpr, bool) {
+	row, ok := writtenRow(e)
+	return row, ok && row.T.OID == types.OIDRecord && !row.Cast
+}
+
+// writtenRow is like ConstructedRow, but also accepts ROW(...) under a cast. PostgreSQL ignores such a cast in IN and IS DISTINCT FROM.
+func writtenRow(e Expr) (*RowExpr, bool) {
 	row, ok := e.(*RowExpr)
-	return row, ok && row.T.OID == types.OIDRecord && !row.WholeRow
+	return row, ok && !row.WholeRow
 }
 
 func errRowSizes() error {
@@ -181,6 +187,11 @@ func (r *Registry) Compare(s *types.Settings, op string, left, right Expr) (Expr
 	if !okl || !okr {
 		return r.Operator(s, op, left, right)
 	}
+	return r.compareFields(s, op, l, rt)
+}
+
+// compareFields compares two rows field by field.
+func (r *Registry) compareFields(s *types.Settings, op string, l, rt *RowExpr) (Expr, error) {
 	if len(l.Fields) != len(rt.Fields) {
 		return nil, errRowSizes()
 	}
@@ -303,14 +314,26 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 		}
 	}
 	parts := make([]Expr, len(list))
+	left, isRow := writtenRow(arg)
+	asArray := isRow && formsArray(arg.Type(), list)
 	for i, item := range list {
-		p, err := r.Compare(s, op, arg, item)
+		var err error
+		if right, ok := writtenRow(item); isRow && ok && !(asArray && IsRowIndependent(item)) {
+			parts[i], err = r.compareFields(s, op, left, right)
+		} else {
+			parts[i], err = r.Operator(s, op, arg, item)
+		}
 		if err != nil {
 			return nil, err
 		}
-		parts[i] = p
 	}
 	return join(s, parts...)
+}
+
+// formsArray reports whether PostgreSQL puts the constants in the list of IN into an array of the row type t. It then compares them as values.
+func formsArray(t *types.T, list []Expr) bool {
+	constants := slices.DeleteFunc(slices.Clone(list), func(e Expr) bool { return !IsRowIndependent(e) })
+	return t.OID != types.OIDRecord && len(constants) > 1 && !slices.ContainsFunc(constants, func(e Expr) bool { return e.Type().OID != t.OID })
 }
 
 // takesLiteral reports whether a user-defined operator determines the type of a literal in the list of IN. As in PostgreSQL, several
@@ -676,8 +699,8 @@ func NewFieldSelect(arg Expr, name string) (Expr, error) {
 	t := arg.Type()
 	for i, f := range t.Fields {
 		if f.Name == name {
-			// A selected text can have another collation than the expression of the field, and a selected row is no longer a constructor.
-			if row, ok := arg.(*RowExpr); ok && (row.WholeRow || f.Type.CollationOf() == 0 && f.Type.OID != types.OIDRecord) {
+			// ROW(...) stays until Fold, because its other fields matter for GROUP BY and for set-returning functions.
+			if row, ok := arg.(*RowExpr); ok && row.WholeRow {
 				return row.Fields[i], nil
 			}
 			return &FieldSelect{Arg: arg, Index: i, T: f.Type, Name: name}, nil

@@ -201,7 +201,7 @@ func coerceRow(s *types.Settings, row *RowExpr, to *types.T, context types.CastC
 		return nil, refused("Input has too few columns.")
 	}
 	row.Converted = to
-	return &RowExpr{Fields: fields, T: to}, nil
+	return &RowExpr{Fields: fields, T: to, WholeRow: row.WholeRow}, nil
 }
 
 func coerceArray(s *types.Settings, arr *ArrayExpr, to *types.T, context types.CastContext) (Expr, bool, error) {
@@ -224,6 +224,9 @@ func coerceArray(s *types.Settings, arr *ArrayExpr, to *types.T, context types.C
 func NewCast(s *types.Settings, e Expr, to *types.T) (Expr, error) {
 	if to.OID == types.OIDInternal && e.Type().OID != to.OID {
 		return nil, errCannotCast(e.Type(), to)
+	}
+	if row, ok := e.(*RowExpr); ok && to.OID == types.OIDRecord && row.T.OID == types.OIDRecord {
+		row.Cast = true
 	}
 	return castIn(s, e, to, types.CastExplicit)
 }

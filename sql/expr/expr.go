@@ -223,6 +223,8 @@ type RowExpr struct {
 	Converted *types.T
 	// WholeRow means that the expression refers to the whole row of an item in FROM, and is not ROW(...).
 	WholeRow bool
+	// Cast means that the statement has cast ROW(...) to record. An operator then compares it as one value.
+	Cast bool
 }
 
 // Subscript is an array element or slice, a jsonb member, or a part of an extension's value.

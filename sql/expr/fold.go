@@ -28,6 +28,10 @@ func Fold(ec *EvalContext, e Expr) (folded Expr, failed bool, err error) {
 			}
 		case *Coalesce:
 			return foldCoalesce(e)
+		case *FieldSelect:
+			if row, ok := e.Arg.(*RowExpr); ok && e.T.CollationOf() == 0 { // a selected text can have another collation than its expression
+				return row.Fields[e.Index]
+			}
 		}
 		if !foldable(e) {
 			return e

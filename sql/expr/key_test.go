@@ -31,7 +31,7 @@ func TestKeyCoversFields(t *testing.T) {
 		{&InList{}, "List HasNull Not ElemT", "Arg set"},
 		{&ScalarArray{}, "Op All Collation", "Left Right"},
 		{&ArrayExpr{}, "T", "Elems Nested"},
-		{&RowExpr{}, "T", "Fields Converted WholeRow"},
+		{&RowExpr{}, "T", "Fields Converted WholeRow Cast"},
 		{&MinMax{}, "Greatest", "Args T"},
 		{&FieldSelect{}, "Index", "Arg T Name"},
 		{&Subscript{}, "Index", "Arg T"},

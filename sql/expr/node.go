@@ -264,7 +264,7 @@ func (e *ArrayExpr) WithChildren(c []Expr) Expr {
 
 // WithChildren implements Expr.
 func (e *RowExpr) WithChildren(c []Expr) Expr {
-	return &RowExpr{Fields: c, T: e.T, WholeRow: e.WholeRow}
+	return &RowExpr{Fields: c, T: e.T, WholeRow: e.WholeRow, Cast: e.Cast}
 }
 
 // WithChildren implements Expr.

@@ -112,10 +112,7 @@ func appendTimestamp(dst []byte, ts int64, loc *time.Location, s *Settings) []by
 		if loc == nil {
 			return
 		}
-		if s.DateStyle == DateStyleISO || !isZoneWord(abbrev) {
-			if s.DateStyle != DateStyleISO && s.DateStyle != DateStyleSQL && s.DateStyle != DateStyleGerman {
-				dst = append(dst, ' ')
-			}
+		if s.DateStyle == DateStyleISO {
 			dst = appendOffset(dst, off)
 			return
 		}
@@ -140,5 +137,3 @@ func appendTimestamp(dst []byte, ts int64, loc *time.Location, s *Settings) []by
 	zone()
 	return appendEra(dst, y)
 }
-
-func isZoneWord(s string) bool { return s != "" && isAlpha(s[0]) }

@@ -64,9 +64,9 @@ func appendOwnType(dst []byte, t *T) []byte {
 	return binary.AppendUvarint(binary.AppendVarint(binary.AppendUvarint(dst, uint64(t.OID)), int64(t.Typmod)), uint64(t.Collation))
 }
 
-// shapeless returns the type by which a value is encoded if its type is given by an OID. The OID of an anonymous record does not tell its
+// selfDescribing returns the type by which a value is encoded if its type is given by an OID. The OID of an anonymous record does not tell its
 // fields, so the value must.
-func shapeless(t *T) *T {
+func selfDescribing(t *T) *T {
 	switch t.Family {
 	case FamArray:
 		return AnyArray
@@ -79,7 +79,7 @@ func shapeless(t *T) *T {
 func appendInternalArray(dst []byte, t *T, a *Array) []byte {
 	elem := t.Elem
 	if elem == nil {
-		dst, elem = appendOwnType(dst, a.Elem), shapeless(a.Elem)
+		dst, elem = appendOwnType(dst, a.Elem), selfDescribing(a.Elem)
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(a.Dims)))
 	for _, dim := range a.Dims {
@@ -105,7 +105,7 @@ func appendInternalRecord(dst []byte, t *T, r *Record) []byte {
 		if ft := r.FieldType(t, i); i < len(t.Fields) && ft == t.Fields[i].Type {
 			dst = AppendNullable(append(dst, 0), ft, f)
 		} else {
-			dst = AppendNullable(appendOwnType(dst, ft), shapeless(ft), f)
+			dst = AppendNullable(appendOwnType(dst, ft), selfDescribing(ft), f)
 		}
 	}
 	return dst
@@ -163,7 +163,7 @@ func readInternalArray(in *unpack.Reader, t *T, s *Settings) *Array {
 	a, elem := &Array{Elem: t.Elem}, t.Elem
 	if elem == nil {
 		a.Elem = readOwnType(in, OID(in.Uvarint(math.MaxUint32)), s)
-		elem = shapeless(a.Elem)
+		elem = selfDescribing(a.Elem)
 	}
 	for range in.Uvarint(arrayMaxDims) {
 		a.Dims = append(a.Dims, ArrayDim{Len: int32(in.Varint()), Lower: int32(in.Varint())})
@@ -194,7 +194,7 @@ func readInternalRecord(in *unpack.Reader, t *T, s *Settings) *Record {
 		switch oid := OID(in.Uvarint(math.MaxUint32)); {
 		case oid != 0:
 			r.Types[i] = readOwnType(in, oid, s)
-			r.Fields[i] = ReadNullable(in, shapeless(r.Types[i]), s)
+			r.Fields[i] = ReadNullable(in, selfDescribing(r.Types[i]), s)
 		case i < len(t.Fields):
 			r.Types[i] = t.Fields[i].Type
 			r.Fields[i] = ReadNullable(in, r.Types[i], s)

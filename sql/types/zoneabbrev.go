@@ -187,7 +187,7 @@ func LocalAbbrevs(loc *time.Location, now time.Time) map[string]ZoneAbbrev {
 	for t := range zoneChanges(loc) {
 		name, east := t.Zone()
 		key := strings.ToLower(name)
-		if _, used := out[key]; isZoneWord(name) && name == strings.ToUpper(name) && !(used && t.After(now)) {
+		if _, used := out[key]; name != "" && isAlpha(name[0]) && name == strings.ToUpper(name) && !(used && t.After(now)) {
 			out[key] = ZoneAbbrev{East: east, Summer: t.IsDST()}
 		}
 	}

@@ -153,7 +153,8 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	if err != nil || f == nil {
 		return c, !fn.NotStrict, err
 	}
-	if !b.mayCollate(args) { // otherwise the body gets the collation from the call
+	collatable := slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
+	if !collatable || !b.md.HasCollations { // otherwise the body gets the collation from the call
 		return b.inlineOrCall(f, c), f.Strict, nil
 	}
 	b.callsMayWrite = b.callsMayWrite || callMayWrite(b.cat, f)

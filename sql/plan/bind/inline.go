@@ -131,7 +131,9 @@ func (x inliner) expression() expr.Expr {
 			ok = false
 		case *expr.Call:
 			ok = ok && !(f.Strict && e.Fn.NotStrict)
-		case *expr.Const, *expr.Cast:
+		case *expr.Cast:
+			ok = ok && !(f.Strict && e.T.IsDomain()) // its constraints may refuse NULL
+		case *expr.Const:
 		default:
 			ok = ok && !f.Strict
 		}
@@ -181,11 +183,6 @@ func usesUserObject(body expr.Expr) (found bool) {
 	return found
 }
 
-// mayCollate reports whether an argument may have a collation other than the default.
-func (b *binder) mayCollate(args []expr.Expr) bool {
-	return b.md.HasCollations && slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
-}
-
 // inlineTable replaces the call of an SQL function in FROM by its query, so that conditions and limits reach the tables. It returns
 // scan if that is not possible. It follows PostgreSQL's inline_set_returning_function.
 func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
@@ -195,7 +192,7 @@ func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
 	}
 	f, ok := call.Fn.Routine.(*catalog.Function)
 	x := inliner{b, f, call}
-	if !ok || !f.ReturnsSet || f.Strict || f.Volatility == 'v' || b.mayCollate(call.Args) || !x.bindsAsSession() {
+	if !ok || !f.ReturnsSet || f.Strict || f.Volatility == 'v' || anyCollated(b.md, call.Args...) || !x.bindsAsSession() {
 		return scan, nil
 	}
 	q, cols := x.body(), scan.Funcs[0].Cols

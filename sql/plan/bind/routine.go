@@ -334,6 +334,9 @@ func (b *binder) parameterDefault(fn *expr.Function, k int) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
+	for c, ok := x.(*expr.Cast); ok && c.Collation != 0; c, ok = x.(*expr.Cast) {
+		x = c.Arg // only the written arguments determine the collation of a call
+	}
 	return expr.NewAssignment(b.s, x, params[k].Type, params[k].Name)
 }
 

@@ -105,3 +105,38 @@ begin
     raise notice '% %', r.i = 'u1', r.x < 'a';
   end loop;
 end $$;
+
+-- Only an operator minds the cast of ROW(...). IN compares several constants of a named type as values.
+select (1, null::int)::record = (1, null::int)::record, (1, null::int)::record < (1, 2), (1, null::int)::record in ((1, null::int)::record);
+select (1, null)::pixel in ((1, null)::pixel), (1, null)::pixel in ((1, null)::pixel, (2, 2)::pixel), (1, null)::pixel not in ((1, null)::pixel);
+select (i, null)::pixel in ((1, null)::pixel, (2, 2)::pixel, (j, j)::pixel), (i, null)::pixel in ((i, null)::pixel, (2, 2)::pixel) from t order by i;
+select (1, null)::pixel in ((1, null::int), (2, 2)::pixel), (1, 2)::pixel in ((1, 2)::place), (1, null)::pixel is distinct from (1, null)::place;
+-- @differs PostgreSQL ignores the collation of the attribute here, but not in =
+select row(s)::loose is distinct from row('abc')::loose, row(s)::loose in (row('abc')::loose) from t order by i;
+
+-- The fields of ROW(...) that are not selected count too.
+select (row('a'::text, generate_series(1, 2))).f1, (row(i, generate_series(1, 2))).f2 from t order by 2;
+-- @differs the planner of PostgreSQL drops these fields, and with them the rows of their sets
+select (row(1, generate_series(1, 2))).f1, (row(3, generate_series(1, 3))::pixel).x;
+select ((i, j)::pixel).x from t group by (i, j)::pixel order by 1;
+select ((i, j)::pixel).x from t group by i;
+
+-- The collation of a default does not apply to the call.
+create function is_abc(a text, b text default 'abc' collate ci) returns bool language plpgsql as $$begin return a = b; end$$;
+select is_abc(s), is_abc(s collate ci) from t order by i;
+
+create domain present as int not null;
+create function strictly(a int) returns present strict immutable language sql as $$select a::present$$;
+
+create function assigned(a int) returns present strict immutable language sql as $$select a$$;
+create function added(a int) returns present strict language sql return a + 1;
+-- @each f = strictly | assigned | added
+-- @differs PostgreSQL checks the domain if it has inlined the call
+select {f}(nullif(i, 1)) from t order by i;
+-- @each f = strictly | assigned | added
+select {f}(null);
+
+create function shown(t timestamptz, style text, zone text) returns text language plpgsql set datestyle = iso set timezone = utc as $$
+  begin perform set_config('datestyle', style, true), set_config('timezone', zone, true); return t::text; end$$;
+select style, zone, shown('2020-01-01 12:00 UTC', style, zone) || '.'
+from unnest('{sql,german,postgres}'::text[]) style, unnest('{3,-5.5,America/Sao_Paulo,Asia/Kathmandu,+03,UTC+2,-03:30,Etc/GMT-3}'::text[]) zone order by 1, 2;
