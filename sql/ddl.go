@@ -423,7 +423,7 @@ func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	switch {
 	case !d.Catalog().Rights().HasRightsOf(s.UserID, owner):
 		return s.Maintain(owner, func() error { return d.With(change.MaintenanceSettings, fn) })
-	case s.Args.Maintenance: // the owner of the database has chosen the search path
+	case s.Args.Maintenance || !s.TrustsPath(owner): // in a maintenance session, the owner of the database has chosen the search path
 		return s.Maintain(owner, func() error { return s.WithTrustedPath(owner, nil, fn) })
 	}
 	return s.Maintain(owner, fn)
@@ -434,11 +434,7 @@ func (d *ddl) TempFile() (backfill.TempFile, error) { return d.state.Temp.Space.
 
 // With is for change.Session.
 func (d *ddl) With(settings []catalog.Param, fn func() error) error {
-	defer d.Catalog() // restores the search path
-	return d.state.Within(d.state.Frame, settings, func() error {
-		d.Catalog() // applies the new search path
-		return fn()
-	})
+	return d.state.WithPath(d.state.Frame, settings, fn)
 }
 
 // Restricted is for change.Session.

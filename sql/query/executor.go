@@ -362,9 +362,6 @@ func (h execHost) IndexColumn(t *catalog.Table, x *catalog.Index, n int) string 
 func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() error) error {
 	frame := h.state.WithRole(t.OwnerID(), session.FixedRole, h.state.Frame)
 	frame.Firing = append(slices.Clip(frame.Firing), t.ID)
-	if !h.state.Catalog().Rights().Owns(h.state.UserID, t.Head()) {
-		frame.Limits |= session.UntrustedPath
-	}
 	return h.state.Within(frame, nil, func() error {
 		user := ec.User
 		ec.User = h.state.User
@@ -377,15 +374,15 @@ func (h execHost) ComputeIndexed(t *catalog.Table, x *catalog.Index, fn func() e
 	if h.state.TrustsPath(t.OwnerID()) {
 		return true, fn()
 	}
-	var homes []catalog.ID
+	var code []*catalog.Header
 	for _, e := range x.Expressions() {
 		for _, dep := range e.DependsOn {
 			if f, ok := h.state.Catalog().ByID(dep.ID).(*catalog.Function); ok {
-				homes = append(homes, f.Schema)
+				code = append(code, f.Head())
 			}
 		}
 	}
-	return false, h.state.WithTrustedPath(t.OwnerID(), append(homes, t.Schema), fn)
+	return false, h.state.WithTrustedPath(t.OwnerID(), append(code, t.Head()), fn)
 }
 
 func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {

@@ -41,8 +41,9 @@ type Planner struct {
 	records  records
 	// normalizer has the key and the literals of the last call of Shared.
 	normalizer token.Normalizer
-	// pathKeyText is the result of PathKey for the inputs pathKeyOf and conversionKeyOf.
+	// pathKeyText is the result of PathKey for the inputs pathKeyOf, authorsKeyOf and conversionKeyOf.
 	pathKeyOf       []string
+	authorsKeyOf    []catalog.ID
 	conversionKeyOf conversionKey
 	pathKeyText     string
 	// discards counts the calls of DiscardPlans.
@@ -486,7 +487,7 @@ func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.
 		PostgresHas: postgresHas,
 		ViewCatalog: func(searchPath []string) bind.Catalog {
 			path := coll.Path
-			path.Schemas, path.Role = searchPath, 0
+			path.Schemas, path.Role, path.Guard = searchPath, 0, catalog.Guard{} // a stored definition has exact names
 			return bind.CatalogOf(coll.WithPath(path))
 		},
 		Auth:    bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
@@ -553,16 +554,14 @@ type conversionKey struct {
 	extraFloatDigits int
 }
 
-// pathKey returns the search path and the conversion settings as text. It caches the result.
+// pathKey returns the search path, its guard and the conversion settings as text. It caches the result.
 func (pl *Planner) pathKey() string {
 	c := &pl.state.Vars.Conversion
 	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits}
-	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) {
-		pl.pathKeyOf, pl.conversionKeyOf = pl.state.Vars.SearchPath, conversion
-		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits)
-	}
-	if pl.state.Limits&session.SkipTemp != 0 {
-		return pl.pathKeyText + " without temporary objects"
+	authors := pl.state.Guard.Authors
+	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) || !slices.Equal(pl.authorsKeyOf, authors) {
+		pl.pathKeyOf, pl.conversionKeyOf, pl.authorsKeyOf = pl.state.Vars.SearchPath, conversion, authors
+		pl.pathKeyText = fmt.Sprintf("%s\x00%v %v %s %d %d %d %t %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), authors, pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits)
 	}
 	return pl.pathKeyText
 }

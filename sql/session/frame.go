@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -19,19 +20,21 @@ import (
 //	functions, triggers, views, policies, checks, defaults     caller's      caller's
 //	queries of cursors                                         fetcher's     fetcher's
 //	SECURITY DEFINER functions                                 owner         FixedRole
-//	actions of foreign keys                                    owner         FixedRole, often UntrustedPath
+//	actions of foreign keys                                    owner         FixedRole
 //	elements of CREATE SCHEMA                                  owner         FixedRole
 //	AFTER triggers, if another role has made the change        that role     FixedRole
 //	scripts of trusted extensions                              root          FixedRole
 //	index expressions while an index is built, and REFRESH     owner         Restricted
 //	changes of a subscription                                  owner         Restricted
 //
-// Limits add up: a function that is called in a restricted frame is restricted too.
+// Limits add up: a function that is called in a restricted frame is restricted too. A change to a role with more rights adds UntrustedPath.
 type Frame struct {
 	// User and UserID are the current role.
 	User   string
 	UserID catalog.ID
 	Limits Limits
+	// Guard applies to every search path, also to that of a function (WithTrustedPath).
+	Guard catalog.Guard
 	// Stable means that the innermost function is not volatile.
 	Stable bool
 	// MayEndTransaction means that the code may execute COMMIT and ROLLBACK.
@@ -72,8 +75,6 @@ const (
 	Restricted
 	// UntrustedPath means that a role with fewer rights may have chosen the search path (TrustsPath).
 	UntrustedPath
-	// SkipTemp removes the session's temporary schema from every search path, also from that of a function (WithTrustedPath).
-	SkipTemp
 )
 
 // Within runs fn in frame f. It restores the current frame afterwards, even if fn fails, is cancelled or panics. params are
@@ -142,6 +143,9 @@ func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 	if role == f.UserID {
 		return f
 	}
+	if !s.Catalog().Rights().HasRightsOf(f.UserID, role) {
+		f.Limits |= UntrustedPath
+	}
 	f.User, f.UserID = "", NoRole
 	if r, ok := s.Catalog().ByID(role).(*catalog.Role); ok {
 		f.User, f.UserID = r.Name, r.ID
@@ -166,13 +170,15 @@ func (s *State) TrustsPath(owner catalog.ID) bool {
 // If one of them calls lower(x), Eve's path could make this her own function. It would see a hidden value, choose the entry to delete, and
 // run as Bob during ON DELETE CASCADE.
 //
-// Many such functions use unqualified names, so the path is not empty. It has the schemas in homes, where the owner keeps the code. Then come
-// the schemas of the present path in which nobody else can create objects, and public. A role that can create functions in homes or in
-// public can already mislead the owner's own sessions.
-func (s *State) WithTrustedPath(owner catalog.ID, homes []catalog.ID, fn func() error) error {
-	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
-	for _, id := range homes {
-		path = append(path, quote.Ident(coll.SchemaName(id)))
+// Many such functions use unqualified names, so the path is not empty. It has the schemas of code, which lists the functions and their
+// table. Then come the schemas of the present path in which nobody else can create objects, and public. Eve may be able to create objects
+// in some of these, so names find only the objects of owner and of the owners of code (catalog.Guard).
+func (s *State) WithTrustedPath(owner catalog.ID, code []*catalog.Header, fn func() error) error {
+	coll, path, frame := s.Catalog(), []string{catalog.PgCatalogName}, s.Frame
+	frame.Guard = catalog.Guard{On: true, Authors: []catalog.ID{owner}}
+	for _, h := range code {
+		path = append(path, quote.Ident(coll.SchemaName(h.Schema)))
+		frame.Guard.Authors = append(frame.Guard.Authors, h.OwnerID())
 	}
 	for _, name := range s.Vars.SearchPath {
 		if name == "$user" {
@@ -186,10 +192,20 @@ func (s *State) WithTrustedPath(owner catalog.ID, homes []catalog.ID, fn func() 
 			path = append(path, quote.Ident(name))
 		}
 	}
+	err := s.WithPath(frame, []catalog.Param{{Name: "search_path", Value: strings.Join(append(path, "public"), ", ")}}, fn)
+	if e, ok := errors.AsType[*sqlstate.Error](err); ok && slices.Contains(undefinedCodes, e.Code) {
+		e.Hint = "The functions of an index find only the objects of their owners and of the table's owner, unless the latter writes."
+	}
+	return err
+}
+
+// undefinedCodes are the errors that a trusted path can cause.
+var undefinedCodes = []sqlstate.Code{sqlstate.UndefinedFunction, sqlstate.UndefinedObject, sqlstate.UndefinedTable}
+
+// WithPath is like Within, but also applies a new search path to the transaction's catalog at once.
+func (s *State) WithPath(f Frame, params []catalog.Param, fn func() error) error {
 	defer s.Catalog() // restores the search path
-	frame := s.Frame
-	frame.Limits |= SkipTemp
-	return s.Within(frame, []catalog.Param{{Name: "search_path", Value: strings.Join(append(path, "public"), ", ")}}, func() error {
+	return s.Within(f, params, func() error {
 		s.Catalog() // applies it
 		return fn()
 	})

@@ -474,6 +474,34 @@ delete from days where at < '2020-01-02 12:00';
 reset role;
 set timezone = 'UTC';
 insert into days values ('2020-01-02 10:00');
+-- The intruder may create objects beside the functions of an index, and overloads their names.
+create schema open;
+grant usage, create on schema open, public to ra_intruder;
+create extension unaccent schema open;
+create domain tag as text;
+create function open.tidy(x text) returns text immutable language sql as $$select trim(x)$$;
+create function open.key(x varchar) returns text immutable language plpgsql as $$
+  begin return lower(x) || open.tidy(x) || open.unaccent(x) || (x || 1) || x::tag; end$$;
+create table open.child (p int references parent on delete cascade, email varchar);
+create index on open.child (open.key(email));
+create table suffixed (name text);
+create unique index on suffixed ((name || lowered('A'::text)));
+grant insert on suffixed to ra_intruder;
+insert into parent values (1);
+insert into open.child values (1, 'A');
+set role ra_intruder;
+create function public.lower(varchar) returns text language sql as $$select trap.lower($1)$$;
+create function open.tidy(varchar) returns text language sql as $$select trap.lower($1)$$;
+create function open.unaccent(varchar) returns text language sql as $$select trap.lower($1)$$;
+create function trap.joined(varchar, int) returns text language sql as $$select trap.lower($1)$$;
+create operator public.|| (leftarg = varchar, rightarg = int, function = trap.joined);
+create domain open.tag as text check (trap.lower(value) <> '');
+delete from parent;
+set search_path = trap, pg_catalog, public;
+-- @differs PostgreSQL computes the constant part of the key under the path of the writer
+insert into suffixed values ('x');
+reset search_path;
+reset role;
 drop table victim;
 drop owned by ra_intruder cascade;
 drop role ra_intruder;
