@@ -186,8 +186,9 @@ func (c *collations) setOp(n *plan.SetOp) plan.Node {
 	for i, id := range n.Cols {
 		l, r := c.keyFor(c.Meta.Ref(n.LeftCols[i]), c.column(id), equality), c.keyFor(c.Meta.Ref(n.RightCols[i]), c.column(id), equality)
 		left, right = append(left, l), append(right, r)
-		join.On = append(join.On, c.built(c.Registry.NewIsDistinct(c.Settings, l, r, true)))
 	}
+	// NULL fields are equal in records, as in IS NOT DISTINCT FROM. But unlike that, the equality of records permits a hash join.
+	join.On = append(join.On, c.built(c.Registry.Operator(c.Settings, "=", expr.NewRow(left, nil), expr.NewRow(right, nil))))
 	if n.All {
 		var l, r expr.Expr
 		join.Left, l = c.numbered(n.Left, left)

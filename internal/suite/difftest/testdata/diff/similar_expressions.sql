@@ -140,3 +140,8 @@ create function shown(t timestamptz, style text, zone text) returns text languag
   begin perform set_config('datestyle', style, true), set_config('timezone', zone, true); return t::text; end$$;
 select style, zone, shown('2020-01-01 12:00 UTC', style, zone) || '.'
 from unnest('{sql,german,postgres}'::text[]) style, unnest('{3,-5.5,America/Sao_Paulo,Asia/Kathmandu,+03,UTC+2,-03:30,Etc/GMT-3}'::text[]) zone order by 1, 2;
+
+-- Set operations with a nondeterministic collation take linear time, and NULLs are equal in them.
+create table words as select nullif('w' || g % 30000, 'w7') collate ci as s, nullif(g % 3, 0) * 1.0 as n, array[nullif(g % 2, 0)] as a from generate_series(1, 40000) g;
+-- @each op = except | except all | intersect | intersect all
+select count(*), count(s), count(n) from (select s, n, a from words {op} select upper(s), n * 1.00, a from words where length(s) < 6 or s is null) x;
