@@ -419,14 +419,18 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 
 // Maintain is for change.Session. The search path stays only if a role with the owner's rights has chosen it.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
-	s := d.state
+	s, settings := d.state, change.MaintenanceSettings
 	switch {
-	case !d.Catalog().Rights().HasRightsOf(s.UserID, owner):
-		return s.Maintain(owner, func() error { return d.With(change.MaintenanceSettings, fn) })
-	case s.Args.Maintenance || !s.TrustsPath(owner): // in a maintenance session, the owner of the database has chosen the search path
-		return s.Maintain(owner, func() error { return s.WithTrustedPath(owner, nil, fn) })
+	case s.Args.Maintenance: // the owner of the database has chosen the search path
+		path, err := s.PrivatePath(owner)
+		if err != nil {
+			return err
+		}
+		settings = []catalog.Param{{Name: "search_path", Value: path}}
+	case d.Catalog().Rights().HasRightsOf(s.UserID, owner):
+		return s.Maintain(owner, fn)
 	}
-	return s.Maintain(owner, fn)
+	return s.Maintain(owner, func() error { return d.With(settings, fn) })
 }
 
 // TempFile is for change.Session.
@@ -434,7 +438,11 @@ func (d *ddl) TempFile() (backfill.TempFile, error) { return d.state.Temp.Space.
 
 // With is for change.Session.
 func (d *ddl) With(settings []catalog.Param, fn func() error) error {
-	return d.state.WithPath(d.state.Frame, settings, fn)
+	defer d.Catalog() // restores the search path
+	return d.state.Within(d.state.Frame, settings, func() error {
+		d.Catalog() // applies the new search path
+		return fn()
+	})
 }
 
 // Restricted is for change.Session.

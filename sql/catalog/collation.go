@@ -273,7 +273,7 @@ func (c *Collection) lookupInPath(ctx context.Context, name Name, class NameClas
 		if err != nil {
 			return nil, err
 		}
-		if d := c.ByID(t.id); ok && d != nil && (name.Schema != "" || c.Path.Guard.admits(c, d, nil)) {
+		if d := c.ByID(t.id); ok && d != nil {
 			return d, nil
 		}
 	}

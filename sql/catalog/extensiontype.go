@@ -33,7 +33,7 @@ func (c *Collection) extensionType(ctx context.Context, name Name) (*types.T, er
 	}
 	path, err := c.SearchSchemas(ctx, true)
 	for i := 0; i < len(path) && path[i].ID != e.Schema; i++ {
-		if found, _, err := c.lookupIn(ctx, path[i], name.Name); err != nil || definesType(c.ByID(found.id)) && c.Path.Guard.admitsTarget(c, found) {
+		if found, _, err := c.lookupIn(ctx, path[i], name.Name); err != nil || definesType(c.ByID(found.id)) {
 			return nil, err
 		}
 	}

@@ -169,7 +169,7 @@ func (c *Collection) Functions(ctx context.Context, schema, name string) ([]*Fun
 	var out []*Function
 	seen := map[string]bool{}
 	for _, sc := range path {
-		for _, f := range overloadsIn[*Function](c, classFunction, sc, schema != "", name) {
+		for _, f := range overloadsIn[*Function](c, classFunction, sc.ID, name) {
 			if sig := signatureKey("", f.Inputs()); !seen[sig] {
 				seen[sig] = true
 				r, err := c.ResolveFunction(f)
@@ -207,15 +207,9 @@ func (c *Collection) OverloadSchemas(ctx context.Context, schema string) ([]*Sch
 	return slices.DeleteFunc(path, (*Schema).Temporary), err
 }
 
-// overloadsIn returns the functions or operators in a schema that have a name, in order of their IDs. qualified says that the caller
-// has named the schema.
-func overloadsIn[D Descriptor](c *Collection, class NameClass, sc *Schema, qualified bool, name string) []D {
+// overloadsIn returns the functions or operators in a schema that have a name, in order of their IDs.
+func overloadsIn[D Descriptor](c *Collection, class NameClass, schema ID, name string) []D {
 	var out []D
-	var qualifier *Schema
-	if qualified {
-		qualifier = sc
-	}
-	schema := sc.ID
 	from := nameItem{nameKey: nameKey{schema, class, name + "\x00"}}
 	treesOf(c.snapshot()).names.AscendGreaterOrEqual(from, func(it nameItem) bool {
 		if it.parent != schema || it.class != class || !strings.HasPrefix(it.name, from.name) {
@@ -234,7 +228,7 @@ func overloadsIn[D Descriptor](c *Collection, class NameClass, sc *Schema, quali
 		}
 	}
 	slices.SortFunc(out, func(a, b D) int { return cmp.Compare(a.Head().ID, b.Head().ID) })
-	return slices.DeleteFunc(out, func(d D) bool { return !c.Path.Guard.admits(c, d, qualifier) })
+	return out
 }
 
 // ResolveFunction returns a copy of f with the current types of its parameters and result. The descriptor contains only OIDs,

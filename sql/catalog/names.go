@@ -45,35 +45,10 @@ type SearchPath struct {
 	Role ID
 	// TempSchema is the session's schema of temporary tables, or 0. It is searched first unless it is listed.
 	TempSchema ID
-	// Guard hides objects that an attacker could have created. The zero value hides none.
-	Guard Guard
 	// Session is nil without a session. Temporary objects are then stored like others.
 	Session *TempSession
 	// Skipped is a relation that unqualified names do not find, or 0.
 	Skipped ID
-}
-
-// Guard restricts the objects that names find, for code that runs on behalf of another role. For example, Bob's function calls lower(x) with
-// a varchar. If Eve creates public.lower(varchar), that is a better match than the built-in function, wherever public is in the path.
-type Guard struct {
-	// On enables the guard. Unqualified names then find no temporary objects, and only the objects of roles that have the rights of an author.
-	// A qualified name can have overloads too. It also finds those of the schema's owner, who could replace the intended function anyway.
-	On      bool
-	Authors []ID
-}
-
-// admits reports whether a name may find d. qualifier is the schema in the name, or nil.
-func (g Guard) admits(c *Collection, d Descriptor, qualifier *Schema) bool {
-	if !g.On || d == nil {
-		return true
-	}
-	trusted := func(role ID) bool { return c.Rights().HasRightsOf(d.Head().OwnerID(), role) }
-	return slices.ContainsFunc(g.Authors, trusted) || qualifier != nil && trusted(qualifier.OwnerID())
-}
-
-// admitsTarget is like admits, for the target of an unqualified name.
-func (g Guard) admitsTarget(c *Collection, t nameTarget) bool {
-	return !g.On || g.admits(c, c.ByID(cmp.Or(t.table, t.id)), nil)
 }
 
 // CreatesTemporary reports whether new objects with unqualified names are temporary, even if TempSchema does not exist yet.
@@ -205,9 +180,6 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 			out = append(out, sc)
 		}
 	}
-	if c.Path.Guard.On {
-		out = slices.DeleteFunc(out, (*Schema).Temporary)
-	}
 	return out, nil
 }
 
@@ -285,7 +257,7 @@ func (c *Collection) lookupName(ctx context.Context, name Name) (nameTarget, *Vi
 	}
 	for _, sc := range path {
 		t, v, err := c.lookupIn(ctx, sc, name.Name)
-		if err != nil || v != nil || t.id != 0 && t.id != c.Path.Skipped && c.Path.Guard.admitsTarget(c, t) {
+		if err != nil || t.id != 0 && t.id != c.Path.Skipped || v != nil {
 			return t, v, err
 		}
 	}

@@ -73,7 +73,7 @@ func (g *OperatorGroup) nameKey() nameKey { return groupKey(g.DescKind(), g.Sche
 func (c *Collection) LookupOperatorGroup(ctx context.Context, kind Kind, schema, name, method string) (*OperatorGroup, error) {
 	path, err := c.OverloadSchemas(ctx, schema)
 	for _, sc := range path {
-		for _, g := range overloadsIn[*OperatorGroup](c, groupKey(kind, 0, "", "").class, sc, schema != "", name) {
+		for _, g := range overloadsIn[*OperatorGroup](c, groupKey(kind, 0, "", "").class, sc.ID, name) {
 			if g.DescKind() == kind && g.Method == method {
 				return g, nil
 			}

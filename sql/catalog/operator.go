@@ -64,7 +64,7 @@ func (c *Collection) Operators(ctx context.Context, schema, name string) ([]*Ope
 	}
 	var out []*Operator
 	for _, sc := range path {
-		for _, o := range overloadsIn[*Operator](c, classOperator, sc, schema != "", name) {
+		for _, o := range overloadsIn[*Operator](c, classOperator, sc.ID, name) {
 			if !slices.ContainsFunc(out, func(p *Operator) bool { return p.Left == o.Left && p.Right == o.Right }) {
 				out = append(out, o)
 			}

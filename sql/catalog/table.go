@@ -201,6 +201,8 @@ type Expr struct {
 	SQL       string       `d:"1"`
 	Columns   []AttNum     `d:"2"` // in the same table
 	DependsOn []Dependency `d:"3"` // sequences, types and other objects
+	// UsesOutputSettings means that the result depends on extra_float_digits or bytea_output, although the expression may count as immutable.
+	UsesOutputSettings bool `d:"4"`
 }
 
 // IndexState is the state of an index that is being built or dropped. Writers must obey it. The comment in
@@ -284,6 +286,9 @@ type Index struct {
 	// AwaitsAttach marks an index of a partitioned table that was invalid when a partition left the table. As in PostgreSQL, only
 	// ALTER INDEX ... ATTACH PARTITION makes it valid, even if the other partitions have their parts.
 	AwaitsAttach bool `d:"81"`
+	// KeepsValues means that the index stores the results of its expressions for each row, because they may not be repeatable
+	// (sql/catalog/rowenc/kept.go). It is a property of the stored data, so it can change only together with ID.
+	KeepsValues bool `d:"82"`
 }
 
 // Excludes reports whether the index enforces an exclusion constraint, or a key that works like one.
@@ -326,6 +331,28 @@ func (x *Index) Expressions() (list []*Expr) {
 		}
 	}
 	return list
+}
+
+// MustKeepValues returns KeepsValues for new data of the index. It is true if the expressions may run user-defined code, or depend on
+// settings or on objects that a user can redefine.
+func (x *Index) MustKeepValues(objects Objects) bool {
+	for _, e := range x.Expressions() {
+		if e.UsesOutputSettings {
+			return true
+		}
+		for _, dep := range e.DependsOn {
+			switch d := objects.ByID(dep.ID).(type) {
+			case *Collation, *Extension:
+			case *Type:
+				if len(d.Labels) == 0 { // only an enum has neither constraints nor parts that can have some
+					return true
+				}
+			default:
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // Weighted reports whether the entries have the weights of a column's texts, because its collation is nondeterministic.

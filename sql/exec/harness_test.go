@@ -595,15 +595,12 @@ type testHost struct {
 	db *testDB
 }
 
-func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool        { return true }
-func (testHost) UseLate(*plan.TableWrite, bool) (bool, error)         { return true, nil }
-func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error) { return t, nil }
-func (testHost) HidesRows(*catalog.Table) bool                        { return false }
-func (testHost) Firing(int, int)                                      {}
-func (testHost) SchemaName(catalog.ID) string                         { return "public" }
-func (testHost) ComputeIndexed(_ *catalog.Table, _ *catalog.Index, fn func() error) (bool, error) {
-	return true, fn()
-}
+func (testHost) MaySelect(*catalog.Table, catalog.AttNum) bool                        { return true }
+func (testHost) UseLate(*plan.TableWrite, bool) (bool, error)                         { return true, nil }
+func (testHost) UseForCheck(t *catalog.Table) (*catalog.Table, error)                 { return t, nil }
+func (testHost) HidesRows(*catalog.Table) bool                                        { return false }
+func (testHost) Firing(int, int)                                                      {}
+func (testHost) SchemaName(catalog.ID) string                                         { return "public" }
 func (testHost) AsOwner(_ *expr.EvalContext, _ *catalog.Table, fn func() error) error { return fn() }
 
 func (testHost) IndexColumn(_ *catalog.Table, x *catalog.Index, n int) string {

@@ -332,7 +332,10 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 
 // formsArray reports whether PostgreSQL puts the constants in the list of IN into an array of the row type t. It then compares them as values.
 func formsArray(t *types.T, list []Expr) bool {
-	constants := slices.DeleteFunc(slices.Clone(list), func(e Expr) bool { return !IsRowIndependent(e) })
+	constants := slices.DeleteFunc(slices.Clone(list), func(e Expr) bool {
+		q, isQuery := e.(*Subquery)
+		return !IsRowIndependent(e) && (!isQuery || q.Correlated)
+	})
 	return t.OID != types.OIDRecord && len(constants) > 1 && !slices.ContainsFunc(constants, func(e Expr) bool { return e.Type().OID != t.OID })
 }
 

@@ -87,6 +87,8 @@ type Call struct {
 	T    *types.T
 	// Variadic says that the last argument was written as VARIADIC array.
 	Variadic bool
+	// Omitted has the positions of the arguments that are defaults of a user-defined function. Their collations do not count.
+	Omitted []int
 	// Collation is the collation of the texts in the body of a user-defined function, or 0 for that of their types.
 	Collation types.OID
 	large     bool // the value is too large for a plan, so Fold skips the call

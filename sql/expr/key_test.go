@@ -21,7 +21,7 @@ func TestKeyCoversFields(t *testing.T) {
 		{&ColumnRef{}, "Ordinal", "T Name"},
 		{&OuterRef{}, "Level Ordinal", "T Name"},
 		{&Param{}, "N", "Types Literal"},
-		{&Call{}, "Fn Variadic Collation", "Op Args T large"},
+		{&Call{}, "Fn Variadic Collation", "Op Args T Omitted large"},
 		{&Cast{}, "T Collation Column explicit", "Arg Implicit fn large Pos"},
 		{&BoolOp{}, "Op", "Args"},
 		{&IsNull{}, "Not", "Arg"},

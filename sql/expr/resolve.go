@@ -666,6 +666,7 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 		}
 		coerced = placed
 	}
+	var omitted []int
 	for i := range f.Args { // use defaults for omitted arguments
 		if i >= len(coerced) && !c.expanded {
 			coerced = append(coerced, nil)
@@ -677,7 +678,7 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 				if err != nil {
 					return nil, err
 				}
-				coerced[i] = x
+				coerced[i], omitted = x, append(omitted, i)
 				continue
 			}
 			coerced[i] = &Const{T: f.Args[i], Value: f.Defaults[k]}
@@ -688,7 +689,7 @@ func makeCall(s *types.Settings, c *candidate, args []Expr, opt CallOptions) (Ex
 		elems := append([]Expr(nil), coerced[last:]...)
 		coerced = append(coerced[:last], &ArrayExpr{Elems: elems, T: t})
 	}
-	call := &Call{Fn: f, Args: coerced, Variadic: opt.Variadic || c.expanded && f.Args[len(f.Args)-1].OID != types.OIDAny}
+	call := &Call{Fn: f, Args: coerced, Omitted: omitted, Variadic: opt.Variadic || c.expanded && f.Args[len(f.Args)-1].OID != types.OIDAny}
 	call.T = f.Ret
 	if call.T.IsPolymorphic() {
 		call.T = g.actual(f.Ret).WithTypmod(-1)

@@ -122,13 +122,6 @@ func (w *TargetWrite) MapExprs(fn func(expr.Expr) expr.Expr) TargetWrite {
 	return c
 }
 
-// IndexCallsUserCode reports whether e is one of IndexPreds and IndexExprs, and calls a user-defined function. The planner must not evaluate
-// any part of it, because the writer chooses the search path of such functions.
-func (w *TargetWrite) IndexCallsUserCode(e expr.Expr) bool {
-	return e != nil && (slices.Contains(w.IndexPreds, e) || slices.ContainsFunc(w.IndexExprs, func(keys []expr.Expr) bool { return slices.Contains(keys, e) })) &&
-		expr.Has(e, expr.CallsUserCode)
-}
-
 func mapSet(in []Computed, fn func(expr.Expr) expr.Expr) []Computed {
 	return lists.Map(in, func(s Computed) Computed { return Computed{Ord: s.Ord, Expr: fn(s.Expr)} })
 }

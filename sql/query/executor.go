@@ -370,21 +370,6 @@ func (h execHost) AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() erro
 	})
 }
 
-func (h execHost) ComputeIndexed(t *catalog.Table, x *catalog.Index, fn func() error) (trusted bool, err error) {
-	if h.state.TrustsPath(t.OwnerID()) {
-		return true, fn()
-	}
-	var code []*catalog.Header
-	for _, e := range x.Expressions() {
-		for _, dep := range e.DependsOn {
-			if f, ok := h.state.Catalog().ByID(dep.ID).(*catalog.Function); ok {
-				code = append(code, f.Head())
-			}
-		}
-	}
-	return false, h.state.WithTrustedPath(t.OwnerID(), append(code, t.Head()), fn)
-}
-
 func (h execHost) RunAction(ec *expr.EvalContext, a *write.Action) error {
 	defer h.state.Txn.KV.LeaveCall(h.state.Txn.KV.EnterCall())
 	text, args := actionStatement(h.SchemaName(a.Table.Schema), a)

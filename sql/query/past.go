@@ -244,7 +244,7 @@ func (pa *Past) planAt(ts hlc.Timestamp, pc *bind.Context, q *bind.PastQuery) (p
 	defer past.close()
 	err = past.run(func() error {
 		in, then := *pc, pa.planner.Context(pa.state.Txn.Catalog, nil)
-		in.Catalog, in.ViewCatalog, in.Refresh, in.Partitions = then.Catalog, then.ViewCatalog, 0, nil
+		in.Catalog, in.ViewCatalog, in.SessionCatalog, in.Refresh, in.Partitions = then.Catalog, then.ViewCatalog, then.SessionCatalog, 0, nil
 		logical, err := q.Bind(&in)
 		if err == nil {
 			physical, err = pa.planner.optimizeOne(&in, logical)

@@ -41,9 +41,8 @@ type Planner struct {
 	records  records
 	// normalizer has the key and the literals of the last call of Shared.
 	normalizer token.Normalizer
-	// pathKeyText is the result of PathKey for the inputs pathKeyOf, authorsKeyOf and conversionKeyOf.
+	// pathKeyText is the result of PathKey for the inputs pathKeyOf and conversionKeyOf.
 	pathKeyOf       []string
-	authorsKeyOf    []catalog.ID
 	conversionKeyOf conversionKey
 	pathKeyText     string
 	// discards counts the calls of DiscardPlans.
@@ -487,13 +486,14 @@ func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.
 		PostgresHas: postgresHas,
 		ViewCatalog: func(searchPath []string) bind.Catalog {
 			path := coll.Path
-			path.Schemas, path.Role, path.Guard = searchPath, 0, catalog.Guard{} // a stored definition has exact names
+			path.Schemas, path.Role = searchPath, 0
 			return bind.CatalogOf(coll.WithPath(path))
 		},
-		Auth:    bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
-		Past:    pl.past.planPast,
-		Refresh: pl.state.Filling,
-		Replica: pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
+		SessionCatalog: bind.CatalogOf(coll),
+		Auth:           bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
+		Past:           pl.past.planPast,
+		Refresh:        pl.state.Filling,
+		Replica:        pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
 	}
 }
 
@@ -554,14 +554,13 @@ type conversionKey struct {
 	extraFloatDigits int
 }
 
-// pathKey returns the search path, its guard and the conversion settings as text. It caches the result.
+// pathKey returns the search path and the conversion settings as text. It caches the result.
 func (pl *Planner) pathKey() string {
 	c := &pl.state.Vars.Conversion
 	conversion := conversionKey{pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits}
-	authors := pl.state.Guard.Authors
-	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) || !slices.Equal(pl.authorsKeyOf, authors) {
-		pl.pathKeyOf, pl.conversionKeyOf, pl.authorsKeyOf = pl.state.Vars.SearchPath, conversion, authors
-		pl.pathKeyText = fmt.Sprintf("%s\x00%v %v %s %d %d %d %t %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), authors, pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits)
+	if conversion != pl.conversionKeyOf || !slices.Equal(pl.pathKeyOf, pl.state.Vars.SearchPath) {
+		pl.pathKeyOf, pl.conversionKeyOf = pl.state.Vars.SearchPath, conversion
+		pl.pathKeyText = fmt.Sprintf("%s\x00%v %s %d %d %d %t %t %t %d", strings.Join(pl.state.Vars.SearchPath, "\x00"), pl.state.Vars.Planner, c.Location, c.DateOrder, c.DateStyle, c.IntervalStyle, c.ByteaEscape, c.XMLDocument, c.BackslashEscapes, c.ExtraFloatDigits)
 	}
 	return pl.pathKeyText
 }

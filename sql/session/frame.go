@@ -2,7 +2,6 @@ package session
 
 import (
 	"cmp"
-	"errors"
 	"slices"
 	"strings"
 
@@ -20,21 +19,18 @@ import (
 //	functions, triggers, views, policies, checks, defaults     caller's      caller's
 //	queries of cursors                                         fetcher's     fetcher's
 //	SECURITY DEFINER functions                                 owner         FixedRole
-//	actions of foreign keys                                    owner         FixedRole
-//	elements of CREATE SCHEMA                                  owner         FixedRole
+//	actions of foreign keys, elements of CREATE SCHEMA         owner         FixedRole
 //	AFTER triggers, if another role has made the change        that role     FixedRole
 //	scripts of trusted extensions                              root          FixedRole
 //	index expressions while an index is built, and REFRESH     owner         Restricted
 //	changes of a subscription                                  owner         Restricted
 //
-// Limits add up: a function that is called in a restricted frame is restricted too. A change to a role with more rights adds UntrustedPath.
+// Limits add up: a function that is called in a restricted frame is restricted too.
 type Frame struct {
 	// User and UserID are the current role.
 	User   string
 	UserID catalog.ID
 	Limits Limits
-	// Guard applies to every search path, also to that of a function (WithTrustedPath).
-	Guard catalog.Guard
 	// Stable means that the innermost function is not volatile.
 	Stable bool
 	// MayEndTransaction means that the code may execute COMMIT and ROLLBACK.
@@ -73,8 +69,6 @@ const (
 	// Restricted is PostgreSQL's security-restricted operation. The code must not leave anything in the session that could later
 	// run, or be used, with the rights of the role that started the operation.
 	Restricted
-	// UntrustedPath means that a role with fewer rights may have chosen the search path (TrustsPath).
-	UntrustedPath
 )
 
 // Within runs fn in frame f. It restores the current frame afterwards, even if fn fails, is cancelled or panics. params are
@@ -143,9 +137,6 @@ func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 	if role == f.UserID {
 		return f
 	}
-	if !s.Catalog().Rights().HasRightsOf(f.UserID, role) {
-		f.Limits |= UntrustedPath
-	}
 	f.User, f.UserID = "", NoRole
 	if r, ok := s.Catalog().ByID(role).(*catalog.Role); ok {
 		f.User, f.UserID = r.Name, r.ID
@@ -158,64 +149,30 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
 }
 
-// TrustsPath reports whether only roles with the rights of owner can have chosen the present search path.
-func (s *State) TrustsPath(owner catalog.ID) bool {
-	rights := s.Catalog().Rights()
-	return s.Limits&UntrustedPath == 0 && rights.HasRightsOf(s.ClientRoleID, owner) && rights.HasRightsOf(s.UserID, owner)
-}
-
-// WithTrustedPath calls fn, which runs the code of owner, under a search path into which other roles cannot put their functions.
-//
-// For example, Eve deletes a row of Bob's table. Unlike PostgreSQL, Spanlite finds the old entries by calling the functions of the indexes.
-// If one of them calls lower(x), Eve's path could make this her own function. It would see a hidden value, choose the entry to delete, and
-// run as Bob during ON DELETE CASCADE.
-//
-// Many such functions use unqualified names, so the path is not empty. It has the schemas of code, which lists the functions and their
-// table. Then come the schemas of the present path in which nobody else can create objects, and public. Eve may be able to create objects
-// in some of these, so names find only the objects of owner and of the owners of code (catalog.Guard).
-func (s *State) WithTrustedPath(owner catalog.ID, code []*catalog.Header, fn func() error) error {
-	coll, path, frame := s.Catalog(), []string{catalog.PgCatalogName}, s.Frame
-	frame.Guard = catalog.Guard{On: true, Authors: []catalog.ID{owner}}
-	for _, h := range code {
-		path = append(path, quote.Ident(coll.SchemaName(h.Schema)))
-		frame.Guard.Authors = append(frame.Guard.Authors, h.OwnerID())
+// PrivatePath returns the search path without the schemas in which a role that lacks the rights of owner can create objects. Such a role
+// could overload a name in the code of owner.
+func (s *State) PrivatePath(owner catalog.ID) (string, error) {
+	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
+	trusted := func(role catalog.ID) bool {
+		if db := coll.CurrentDatabase(); role == catalog.RoleDatabaseOwner && db != nil {
+			role = db.OwnerID()
+		}
+		return coll.Rights().HasRightsOf(role, owner)
 	}
+	admitsOthers := func(g catalog.Grant) bool { return g.Privileges&catalog.PrivCreate != 0 && !trusted(g.Grantee) }
 	for _, name := range s.Vars.SearchPath {
 		if name == "$user" {
 			name = coll.Rights().RoleName(owner)
 		}
 		schema, err := coll.LookupSchema(s.Ctx, name)
 		if err != nil {
-			return err
+			return "", err
 		}
-		if schema != nil && isPrivate(coll.Rights(), schema, owner) {
+		if schema != nil && trusted(schema.OwnerID()) && !slices.ContainsFunc(schema.Grants, admitsOthers) {
 			path = append(path, quote.Ident(name))
 		}
 	}
-	err := s.WithPath(frame, []catalog.Param{{Name: "search_path", Value: strings.Join(append(path, "public"), ", ")}}, fn)
-	if e, ok := errors.AsType[*sqlstate.Error](err); ok && slices.Contains(undefinedCodes, e.Code) {
-		e.Hint = "The functions of an index find only the objects of their owners and of the table's owner, unless the latter writes."
-	}
-	return err
-}
-
-// undefinedCodes are the errors that a trusted path can cause.
-var undefinedCodes = []sqlstate.Code{sqlstate.UndefinedFunction, sqlstate.UndefinedObject, sqlstate.UndefinedTable}
-
-// WithPath is like Within, but also applies a new search path to the transaction's catalog at once.
-func (s *State) WithPath(f Frame, params []catalog.Param, fn func() error) error {
-	defer s.Catalog() // restores the search path
-	return s.Within(f, params, func() error {
-		s.Catalog() // applies it
-		return fn()
-	})
-}
-
-// isPrivate reports whether only roles with the rights of owner can create objects in a schema.
-func isPrivate(rights catalog.Rights, schema *catalog.Schema, owner catalog.ID) bool {
-	return rights.HasRightsOf(schema.OwnerID(), owner) && !slices.ContainsFunc(schema.Grants, func(g catalog.Grant) bool {
-		return g.Privileges&catalog.PrivCreate != 0 && !rights.HasRightsOf(g.Grantee, owner)
-	})
+	return strings.Join(path, ", "), nil
 }
 
 // RunsUserCode reports whether user-defined functions and the CHECK constraints of domains may run. A superuser turns them off to load

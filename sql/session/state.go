@@ -202,7 +202,7 @@ func (s *State) Catalog() *catalog.Collection {
 // SetPath sets the search path of a collection to that of the session.
 func (s *State) SetPath(coll *catalog.Collection) {
 	coll.Path.Database = s.Database
-	coll.Path.Schemas, coll.Path.Guard = s.Vars.SearchPath, s.Guard
+	coll.Path.Schemas = s.Vars.SearchPath
 	coll.Path.User, coll.Path.Role, coll.Path.Session = s.User, s.UserID, &s.Temp.session
 	if s.Temp.Schema != 0 { // otherwise keep a temporary schema that the transaction has created
 		coll.Path.TempSchema = s.Temp.Schema

@@ -86,6 +86,7 @@ func (s *writeSchema) addTables() {
 }
 
 func (s *writeSchema) addConstraints() {
+	s.add("create function same(n bigint) returns bigint immutable return n") // an index with this function keeps its values
 	if s.chance(30) {
 		s.add("alter table t add check (%s)", s.pick("a < 60", "a + id < 63", "b < 3"))
 	}
@@ -93,6 +94,7 @@ func (s *writeSchema) addConstraints() {
 		if s.chance(70) {
 			s.add(s.pick("alter table %s add unique (code)", "alter table %s add unique (code)", "alter table %s add unique (code) deferrable",
 				"create unique index on %s (code) where b > 0", "create unique index on %s ((code * 2))",
+				"create unique index on %s (same(code))", "create unique index on %s (code) where same(b) > 0",
 				"create unique index on %s (code) include (a) nulls not distinct"), leaf)
 		}
 		if s.chance(30) {
@@ -103,7 +105,7 @@ func (s *writeSchema) addConstraints() {
 		s.add("create index on t (a)%s", s.maybe(50, " where b > 0"))
 	}
 	if s.chance(30) {
-		s.add("create index on t %s", s.pick("(a, note)", "(length(note), b)", "(code) where note > 'm'"))
+		s.add("create index on t %s", s.pick("(a, note)", "(length(note), b)", "(code) where note > 'm'", "(note, same(a))"))
 	}
 	action := func() string { return s.pick("cascade", "cascade", "set null", "no action", "restrict") }
 	reference := s.maybe(35, " references t (id) on update "+action()+" on delete "+action())

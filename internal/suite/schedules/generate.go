@@ -183,7 +183,8 @@ func (g *generator) schema() schema {
 	// A parent has at most one child, because a foreign key would visit several children in their physical order. The index has
 	// an expression, so that k does not become a key for row locks.
 	s := schema{tables: `create table parent (id int primary key, k int, v int);
-create table child (id int primary key, k int` + reference + `, v int); create unique index on child ((k + 0));
+create table child (id int primary key, k int` + reference + `, v int);
+create function same(n int) returns int immutable return n; create unique index on child (` + oneOf(g, "(k + 0)", "same(k)") + `);
 create table tag (id int primary key, k int unique, v int);
 create table log (id int, k int, v int);
 `}

@@ -118,6 +118,10 @@ func TestIndexBesideWriters(t *testing.T) {
 				"CREATE INDEX t_v ON t (v)",
 				"CREATE UNIQUE INDEX t_u ON t (u)",
 				"CREATE INDEX CONCURRENTLY t_uv ON t (u DESC, v)",
+				// This function lies. Each row must still end up with exactly one entry.
+				"CREATE FUNCTION blurred(n int) RETURNS float8 IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN n + random() / 2; END'",
+				"CREATE INDEX t_blurred ON t (blurred(v))",
+				"CREATE UNIQUE INDEX t_blurred_u ON t (u, blurred(v))",
 				"ALTER TABLE t ADD CONSTRAINT t_uk UNIQUE (k, u)",
 				"ALTER TABLE t ADD CONSTRAINT positive CHECK (u >= 0)",
 				"ALTER TABLE t ADD CONSTRAINT ref FOREIGN KEY (v) REFERENCES parent",
@@ -132,6 +136,9 @@ func TestIndexBesideWriters(t *testing.T) {
 			t.Logf("%d statements written", stop())
 			for _, n := range cluster {
 				checkAgree(t, ctx, n, "t_v", "t_u", "t_uv", "t_uk")
+				for _, x := range []string{"t_blurred", "t_blurred_u"} { // the kept values count too
+					require.Equal(t, 2*sqlclient.IndexEntries(t, ctx, n, "t_pkey"), sqlclient.IndexEntries(t, ctx, n, x), "entries of %s", x)
+				}
 			}
 			rows, err := ddl.Query(ctx, "SELECT conname, convalidated FROM pg_constraint WHERE conrelid = 't'::regclass ORDER BY 1")
 			require.NoError(t, err)

@@ -285,6 +285,7 @@ func (g schemaGenerator) reference() string {
 
 func (g schemaGenerator) schema() []string {
 	all := []string{"create extension vector", "create extension btree_gist", "create table audit(id int)", "create table progress()",
+		"create function same(n numeric) returns numeric immutable return n",
 		"create collation ci (provider = icu, locale = 'und-u-ks-level2', deterministic = false)"}
 	table := func(name, columns string, partitioned bool, column string, bounds ...string) {
 		if !partitioned {
@@ -378,6 +379,8 @@ func (g schemaGenerator) schemaChange() string {
 	changes := []string{
 		"create index" + concurrently + " on leaf (child, part)",
 		"create unique index" + concurrently + " on leaf (next) where next > 5",
+		"create unique index" + concurrently + " on leaf (same(next)) where same(next) > 5",
+		"create index" + concurrently + " on leaf (same(child), part)",
 		"reindex table" + concurrently + " leaf",
 		"alter table child drop constraint up",
 		"alter table child add constraint up foreign key (a, b) references parent" + g.reference(),

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/kv/longbytes"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -174,12 +173,8 @@ func (c *Codec) AppendPrefix(dst []byte, x *catalog.Index) []byte {
 	return append(dst, c.index(x).prefix...)
 }
 
-// EntriesEnd returns the end of the ordinary entries of an index. External values or the side entries of its trees follow.
+// EntriesEnd returns the end of the ordinary entries of an index. External values, side entries or kept values may follow.
 func (c *Codec) EntriesEnd(x *catalog.Index) []byte {
-	l := c.index(x)
-	if l.trees == nil && l != c.primary {
-		return keys.PrefixEnd(l.prefix)
-	}
 	return append(c.AppendPrefix(nil, x), firstSide)
 }
 
@@ -290,15 +285,7 @@ func (c *Codec) Entry(key, value []byte, x *catalog.Index, values []types.Datum,
 		value = append(value, 0)
 	}
 	for _, ord := range l.extra {
-		d := row[ord]
-		if d.IsNull() {
-			value = append(value, 0)
-			continue
-		}
-		var buf [64]byte
-		b := appendAny(buf[:0], c.Table.Columns[ord].Type, d)
-		value = binary.AppendUvarint(value, uint64(len(b))+1)
-		value = longbytes.Append(value, b)
+		value = appendExtra(value, c.Table.Columns[ord].Type, row[ord])
 	}
 	return key, value, exclusive, nil
 }

@@ -1,7 +1,6 @@
 package rowenc
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -87,7 +86,9 @@ func (c *Codec) MapOIDs(x *catalog.Index, key, value []byte, to func(types.OID) 
 	if x.Vector() || l.trees != nil {
 		return key, value, nil
 	}
-	k = slices.Clone(key)
+	if k = slices.Clone(key); IsKeptKey(key) {
+		return c.mapKept(x, k, value, to)
+	}
 	if l == c.primary && IsExternalKey(key) {
 		_, err := mapKey(k[len(l.prefix)+1:], l.cols, to)
 		return k, value, err
@@ -129,12 +130,7 @@ func (c *Codec) MapOIDs(x *catalog.Index, key, value []byte, to func(types.OID) 
 		if err != nil {
 			return nil, nil, err
 		}
-		if d.IsNull() {
-			v = append(v, 0)
-			continue
-		}
-		b := appendAny(nil, t, mapOIDs(t, d, to))
-		v = append(binary.AppendUvarint(v, uint64(len(b))+1), b...)
+		v = appendExtra(v, t, mapOIDs(t, d, to))
 	}
 	return k, v, nil
 }

@@ -35,6 +35,8 @@ type change struct {
 	via *catalog.Table
 	// oldXmin is the system column xmin of the old row, if a trigger reads it.
 	oldXmin uint32
+	// kept is version.kept for old. It is nil until readKept has run.
+	kept [][]types.Datum
 	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.
 	newKeys   []uniqueKey
 	checkedAt int
@@ -61,12 +63,12 @@ func (c *change) event() catalog.TriggerType {
 // moves reports whether the row goes to another partition.
 func (c *change) moves() bool { return c.from != nil && c.to != nil && c.from != c.to }
 
-// replaced returns the stored row that the new row replaces in its own table, or nil.
-func (c *change) replaced() types.Row {
+// replaced returns the stored row that the new row replaces in its own table, if there is one.
+func (c *change) replaced() version {
 	if c.moves() || c.vacated {
-		return nil
+		return version{}
 	}
-	return c.old
+	return c.before()
 }
 
 // copyValues makes the change independent of the memory of its producer, and returns its size in bytes.
@@ -113,7 +115,7 @@ func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed)
 // writeRows writes the rows, their index entries and the journal.
 func (c *change) writeRows() error {
 	if c.from != nil && c.from != c.to && !c.vacated {
-		if err := c.from.replace(c.old, c.stored, c.key, nil); err != nil {
+		if err := c.from.replace(c.before(), c.stored, c.key, nil); err != nil {
 			return err
 		}
 	}

@@ -253,7 +253,7 @@ func (q *constraintQueue) repetitionMatters(x *catalog.Index) bool {
 // the constraint.
 func (w *writer) constraintKey(i int, row types.Row) ([]byte, error) {
 	x := &w.t.Indexes[i]
-	values, err := w.indexedValues(i, row, nil)
+	values, err := w.indexedValues(i, version{row: row}, nil)
 	if values == nil || err != nil || !x.NullsNotDistinct && slices.ContainsFunc(values, types.Datum.IsNull) {
 		return nil, err
 	}

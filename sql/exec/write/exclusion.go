@@ -46,7 +46,7 @@ func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
 	if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
 		return err
 	}
-	own, err := w.entry(i, row)
+	own, err := w.entry(i, version{row: row})
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error
 	x := &w.t.Indexes[i]
 	values, err := w.excluding(i, row)
 	// A check finds its row by the primary key, so a row that gets another key needs a new check.
-	if values == nil || old == nil || w.changesPrimaryKey(old, row) ||
+	if values == nil || old == nil || w.changesPrimaryKey(old, row) || x.KeepsValues && !w.unaffected(i, old, row) ||
 		slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
 		return values, err
 	}
@@ -75,7 +75,7 @@ func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error
 
 // excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
 func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
-	values, err := w.indexedValues(i, row, nil)
+	values, err := w.indexedValues(i, version{row: row}, nil)
 	if err == nil {
 		err = w.t.Indexes[i].CheckPeriod(w.t, values)
 	}

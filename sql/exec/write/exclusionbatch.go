@@ -80,7 +80,7 @@ func (r *State) conflictFree(changes []change) (bool, error) {
 // key of one row while it holds the locks of later rows.
 func (r *State) appendKeyLocks(locks []txn.Read, changes []change) ([]txn.Read, error) {
 	for i := 0; i < len(changes) && r.keyCheck != checkFirst; i++ {
-		ks, err := changes[i].to.w.uniqueKeys(nil, changes[i].row, nil)
+		ks, err := changes[i].to.w.uniqueKeys(nil, version{row: changes[i].row}, version{})
 		if err != nil {
 			return nil, err
 		}

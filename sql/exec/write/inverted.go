@@ -9,11 +9,11 @@ import (
 	"github.com/spanlite/spanlite/txn"
 )
 
-// updateKeys replaces the entries of old in inverted index i by those of row. Either row may be nil. Entries that both rows have
+// updateKeys replaces the entries of old in inverted index i by those of row. Either may be missing. Entries that both rows have
 // are not written.
-func (w *writer) updateKeys(i int, old, row types.Row) error {
+func (w *writer) updateKeys(i int, old, row version) error {
 	if !w.t.Indexes[i].State.WritesInserts() {
-		row = nil
+		row = version{}
 	}
 	was, err := w.keyEntries(i, old)
 	if err != nil {
@@ -58,9 +58,9 @@ func (w *writer) updateKeys(i int, old, row types.Row) error {
 type keyEntry struct{ key, value []byte }
 
 // keyEntries returns the entries of a row in inverted index i, in the order of their keys.
-func (w *writer) keyEntries(i int, row types.Row) ([]keyEntry, error) {
+func (w *writer) keyEntries(i int, v version) ([]keyEntry, error) {
 	var buf [8]types.Datum
-	values, err := w.indexedValues(i, row, buf[:0])
+	values, err := w.indexedValues(i, v, buf[:0])
 	if values == nil || err != nil {
 		return nil, err
 	}
@@ -73,7 +73,7 @@ func (w *writer) keyEntries(i int, row types.Row) ([]keyEntry, error) {
 	ks, vs := make([]byte, 0, 32*len(entries)), make([]byte, 0, 8*len(entries))
 	for j, e := range entries {
 		key, value, room := len(ks), len(vs), cap(ks)
-		if ks, vs, _, err = w.codec.Entry(ks, vs, x, []types.Datum{types.NewBytes(e.Key)}, row); err != nil {
+		if ks, vs, _, err = w.codec.Entry(ks, vs, x, []types.Datum{types.NewBytes(e.Key)}, v.row); err != nil {
 			return nil, err
 		}
 		vs = append(vs, e.Payload...)
@@ -88,15 +88,15 @@ func (w *writer) keyEntries(i int, row types.Row) ([]keyEntry, error) {
 	return out, nil
 }
 
-// updateSideEntries replaces the side entries of old in index i by those of row. Either row may be nil. Entries that both rows
+// updateSideEntries replaces the side entries of old in index i by those of row. Either may be missing. Entries that both rows
 // have are not written.
-func (w *writer) updateSideEntries(i int, old, row types.Row) error {
+func (w *writer) updateSideEntries(i int, old, row version) error {
 	x := &w.t.Indexes[i]
 	if !x.HasTrees() {
 		return nil
 	}
 	if !x.State.WritesInserts() {
-		row = nil
+		row = version{}
 	}
 	was, _, err := w.sideEntries(i, old)
 	if err != nil {
@@ -127,10 +127,10 @@ func (w *writer) updateSideEntries(i int, old, row types.Row) error {
 }
 
 // sideEntries returns the keys of the side entries of a row in index i, and their common value (see sql/catalog/rowenc/rangetree.go).
-func (w *writer) sideEntries(i int, row types.Row) (entries [][]byte, value []byte, err error) {
-	values, err := w.indexedValues(i, row, nil)
+func (w *writer) sideEntries(i int, v version) (entries [][]byte, value []byte, err error) {
+	values, err := w.indexedValues(i, v, nil)
 	if values == nil || err != nil {
 		return nil, nil, err
 	}
-	return w.codec.SideEntries(&w.t.Indexes[i], values, row)
+	return w.codec.SideEntries(&w.t.Indexes[i], values, v.row)
 }

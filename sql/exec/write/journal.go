@@ -33,9 +33,9 @@ func (w *writer) isFollowed() (bool, error) {
 }
 
 // replace is like writer.replace, and also records the change.
-func (t *target) replace(old, stored types.Row, oldKey []byte, row types.Row) error {
-	w := t.w
-	if err := w.replace(old, stored, oldKey, row); err != nil {
+func (t *target) replace(was version, stored types.Row, oldKey []byte, row types.Row) error {
+	w, old := t.w, was.row
+	if err := w.replace(was, stored, oldKey, row); err != nil {
 		return err
 	}
 	if ok, err := w.isFollowed(); !ok {

@@ -220,7 +220,7 @@ func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error)
 	if err := w.r.DecodeKeys(w.t, row, key, value, func(num catalog.AttNum) bool { return inConstraint(w.t, num) }); err != nil {
 		return err
 	}
-	ks, err := w.uniqueKeys(nil, row, nil)
+	ks, err := w.uniqueKeys(nil, version{row: row}, version{})
 	if err != nil {
 		return err
 	}

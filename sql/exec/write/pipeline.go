@@ -87,11 +87,12 @@ func (p *pipeline) apply(c change) (ok bool, err error) {
 	}
 	// COPY can repeat an execution after ErrPartitionChanged only if it has routed all rows before it writes the first.
 	routesFirst := p.r.Load != nil && p.parts != nil
-	waits := p.batches && (len(p.queue) > 0 || len(c.newKeys) > 0 || c.needsKeyLock() || routesFirst || p.r.mayProve(&c))
+	reads := len(c.newKeys) > 0 || c.needsKeyLock() || c.needsKept()
+	waits := p.batches && (len(p.queue) > 0 || reads || routesFirst || p.r.mayProve(&c))
 	if waits && c.input != nil { // an INSERT flushes the queue while its values are valid
 		p.queuedBytes += c.copyValues()
 	}
-	if !waits && len(p.queue) == 0 && p.upserts == nil && len(c.newKeys) == 0 && !c.needsKeyLock() { // there is nothing to lock
+	if !waits && len(p.queue) == 0 && p.upserts == nil && !reads {
 		c.checkedAt = p.r.ForeignWrites()
 		return true, p.write(&c)
 	}
@@ -187,6 +188,9 @@ func (p *pipeline) beforeUpdate(c *change) (ok bool, err error) {
 		}
 	}
 	c.to = nil // as in PostgreSQL, the trigger prevents only the insert, and the statement does not count the row
+	if err := p.r.readKept(c); err != nil {
+		return false, err
+	}
 	return false, p.store(c)
 }
 
@@ -204,6 +208,9 @@ func (p *pipeline) flush() (err error) {
 
 // writeAll checks the keys of prepared changes together, and writes the changes in order.
 func (p *pipeline) writeAll(changes []change) error {
+	if err := p.r.readKeptOfBatch(changes); err != nil {
+		return err
+	}
 	ledger, err := p.r.lockKeys(changes)
 	if q := &p.r.constraints; err == nil {
 		q.exclusionsProven, err = p.r.conflictFree(changes)

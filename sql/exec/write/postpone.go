@@ -155,7 +155,10 @@ func (p *pipeline) vacate(c *change) error {
 	if err := p.noteDeparture(c, true); err != nil {
 		return err
 	}
-	err := c.from.replace(c.old, c.stored, c.key, nil)
+	if err := p.r.readKept(c); err != nil {
+		return err
+	}
+	err := c.from.replace(c.before(), c.stored, c.key, nil)
 	c.vacated, c.vacatedAt = true, p.r.Txn.Meta().Seq
 	return err
 }

@@ -23,9 +23,6 @@ type Host interface {
 	HidesRows(t *catalog.Table) bool
 	// AsOwner calls fn as the owner of t, and counts it as a trigger of t. The function fn evaluates expressions with ec.
 	AsOwner(ec *expr.EvalContext, t *catalog.Table, fn func() error) error
-	// ComputeIndexed calls fn, which runs the functions of the index x of t. trusted is false if a role without the rights of the table's owner
-	// may have chosen the settings. The functions then get a search path that this role cannot abuse.
-	ComputeIndexed(t *catalog.Table, x *catalog.Index, fn func() error) (trusted bool, err error)
 	// RunAction plans and runs the action of a foreign key as a nested statement, so that rules apply to it.
 	RunAction(ec *expr.EvalContext, a *Action) error
 	// UseLate registers the transaction as a writer of a table, with plan.TableWrite.LateUses. It returns false if w is out of date.

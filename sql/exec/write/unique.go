@@ -26,8 +26,9 @@ type uniqueKey struct {
 	unread bool
 }
 
-// uniqueKeys appends the unique keys of row that other lacks. other may be nil.
-func (w *writer) uniqueKeys(dst []uniqueKey, row, other types.Row) ([]uniqueKey, error) {
+// uniqueKeys appends the unique keys of a that b lacks. b may be missing.
+func (w *writer) uniqueKeys(dst []uniqueKey, a, b version) ([]uniqueKey, error) {
+	row, other := a.row, b.row
 	if !w.t.HasRowID() && (other == nil || !identicalIn(w.primaryOrds, row, other)) {
 		key, err := w.codec.AppendRowKey(nil, row)
 		var shared []byte
@@ -46,11 +47,11 @@ func (w *writer) uniqueKeys(dst []uniqueKey, row, other types.Row) ([]uniqueKey,
 		if !x.Unique || !x.State.WritesInserts() || w.unaffected(i, row, other) {
 			continue
 		}
-		own, err := w.entry(i, row)
+		own, err := w.entry(i, a)
 		if err != nil {
 			return nil, err
 		}
-		shared, err := w.entry(i, other)
+		shared, err := w.entry(i, b)
 		if err != nil {
 			return nil, err
 		}
@@ -66,7 +67,7 @@ func (p *pipeline) findNewKeys(c *change) error {
 	if p.r.keyCheck != checkFirst {
 		return nil
 	}
-	all, err := c.to.w.uniqueKeys(p.keys, c.row, c.replaced())
+	all, err := c.to.w.uniqueKeys(p.keys, version{row: c.row}, c.replaced())
 	if err == nil {
 		c.newKeys, p.keys = all[len(p.keys):], all
 	}
@@ -79,9 +80,9 @@ func (c *change) oldKeys() ([]uniqueKey, error) {
 	case c.from == nil || c.vacated:
 		return nil, nil
 	case c.moves():
-		return c.from.w.uniqueKeys(nil, c.old, nil)
+		return c.from.w.uniqueKeys(nil, c.before(), version{})
 	}
-	return c.from.w.uniqueKeys(nil, c.old, c.row)
+	return c.from.w.uniqueKeys(nil, c.before(), version{row: c.row})
 }
 
 // needsKeyLock reports whether an update must strengthen its lock. Other transactions could otherwise still add references to the old keys.
@@ -234,7 +235,7 @@ func (c *change) stillAbsent() error {
 	if s.ForeignWrites() == c.checkedAt || s.keyCheck == checkByClaim {
 		return nil
 	}
-	unique, err := w.uniqueKeys(nil, row, c.replaced())
+	unique, err := w.uniqueKeys(nil, version{row: row}, c.replaced())
 	if unique == nil || err != nil {
 		return err
 	}

@@ -4,15 +4,14 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
-	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
 
-// updateVector replaces the entry of old in vector index i by that of row. Either row may be nil.
-func (w *writer) updateVector(i int, old, row types.Row) error {
+// updateVector replaces the entry of old in vector index i by that of row. Either may be missing.
+func (w *writer) updateVector(i int, old, row version) error {
 	x := &w.t.Indexes[i]
 	if !x.State.WritesInserts() {
-		row = nil
+		row = version{}
 	}
 	if w.vectors == nil {
 		w.vectors = make([]*vectorindex.Writer, len(w.t.Indexes))
@@ -32,12 +31,12 @@ func (w *writer) updateVector(i int, old, row types.Row) error {
 }
 
 // vectorEntry returns the entry of a row in vector index i. It is the zero Entry if the row has none.
-func (w *writer) vectorEntry(i int, row types.Row) (none vectorindex.Entry, err error) {
-	values, err := w.indexedValues(i, row, nil)
+func (w *writer) vectorEntry(i int, v version) (none vectorindex.Entry, err error) {
+	values, err := w.indexedValues(i, v, nil)
 	if values == nil || err != nil {
 		return none, err
 	}
-	key, err := w.codec.AppendRowKey(nil, row)
+	key, err := w.codec.AppendRowKey(nil, v.row)
 	if err != nil {
 		return none, err
 	}

@@ -12,7 +12,6 @@ import (
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/search/vectorindex"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -30,10 +29,8 @@ type writer struct {
 	// indexOrds[i] lists the ordinals of the columns on which the entries of Table.Indexes[i] depend, including those of the
 	// primary key.
 	indexOrds [][]int
-	// userDefined[i] is set if the expressions of Table.Indexes[i] use user-defined objects. Their functions may only claim to be immutable.
-	userDefined []bool
-	// trusted is the last result of Host.ComputeIndexed.
-	trusted bool
+	// noneKept is version.kept for a row without entries. It is nil if no index keeps values.
+	noneKept [][]types.Datum
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
 	// pinned has the functions that triggerReads has chosen in this execution, by trigger.
@@ -108,12 +105,14 @@ func (w *writer) dependencies() {
 		}
 	}
 	w.primaryOrds = w.keyOrds[:len(w.t.Primary.Columns)] // the primary index comes first
-	w.indexOrds, w.userDefined = make([][]int, len(w.t.Indexes)), make([]bool, len(w.t.Indexes))
+	w.indexOrds = make([][]int, len(w.t.Indexes))
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
 		w.excludes = w.excludes || x.Excludes()
-		w.userDefined[i] = slices.ContainsFunc(x.Expressions(), func(e *catalog.Expr) bool { return len(e.DependsOn) > 0 })
+		if keepsValues(x) && w.noneKept == nil {
+			w.noneKept = make([][]types.Datum, len(w.t.Indexes))
+		}
 		var ords []int
 		for ord, c := range w.t.Live {
 			if x.Uses(c.Num) {
@@ -166,25 +165,16 @@ func (w *writer) entryWanted(i int, row types.Row) (bool, error) {
 	if i >= len(w.plan.PartialPredicates) || w.plan.PartialPredicates[i] == nil {
 		return true, nil
 	}
-	d, err := w.evalIndexed(i, w.plan.PartialPredicates[i], row)
+	d, err := w.evalIndexed(w.plan.PartialPredicates[i], row)
 	return d.Bool(), err
 }
 
-// evalIndexed evaluates an expression or the predicate of index i.
-func (w *writer) evalIndexed(i int, e expr.Expr, row types.Row) (types.Datum, error) {
+// evalIndexed evaluates an expression or the predicate of an index.
+func (w *writer) evalIndexed(e expr.Expr, row types.Row) (types.Datum, error) {
 	if err := w.plan.Refusals.Indexes.Of(w.r.owner); err != nil {
 		return types.Null, err
 	}
-	if !w.userDefined[i] {
-		return e.Eval(w.r.Eval, row)
-	}
-	var d types.Datum
-	trusted, err := w.r.Host.ComputeIndexed(w.t, &w.t.Indexes[i], func() (err error) {
-		d, err = e.Eval(w.r.Eval, row)
-		return err
-	})
-	w.trusted = trusted
-	return d, err
+	return e.Eval(w.r.Eval, row)
 }
 
 // keyValues evaluates the key columns of secondary index i.
@@ -195,7 +185,7 @@ func (w *writer) keyValues(i int, row types.Row, dst []types.Datum) ([]types.Dat
 			dst = append(dst, row[w.t.MustOrdinal(c.Num)])
 			continue
 		}
-		d, err := w.evalIndexed(i, w.plan.IndexExprs[i][j], row)
+		d, err := w.evalIndexed(w.plan.IndexExprs[i][j], row)
 		if err != nil {
 			return nil, err
 		}
@@ -210,25 +200,33 @@ type indexEntry struct {
 	exclusive  bool
 }
 
-// entry returns the entry of a row in B-tree index i. It is the zero value if row is nil, or if a partial index omits it.
-func (w *writer) entry(i int, row types.Row) (e indexEntry, err error) {
+// entry returns the entry of a row in B-tree index i. It is the zero value if there is no row, or if a partial index omits it.
+func (w *writer) entry(i int, v version) (e indexEntry, err error) {
 	var buf [8]types.Datum
-	values, err := w.indexedValues(i, row, buf[:0])
+	values, err := w.indexedValues(i, v, buf[:0])
 	if values != nil && err == nil {
-		e.key, e.value, e.exclusive, err = w.codec.Entry(nil, nil, &w.t.Indexes[i], values, row)
+		e.key, e.value, e.exclusive, err = w.codec.Entry(nil, nil, &w.t.Indexes[i], values, v.row)
 	}
 	return e, err
 }
 
-// indexedValues is like keyValues, but returns nil if row is nil or has no entries in index i.
-func (w *writer) indexedValues(i int, row types.Row, buf []types.Datum) ([]types.Datum, error) {
-	if row == nil {
+// indexedValues is like keyValues, but returns nil if there is no row, or if it has no entries in index i.
+func (w *writer) indexedValues(i int, v version, buf []types.Datum) ([]types.Datum, error) {
+	if v.row == nil {
 		return nil, nil
 	}
-	if ok, err := w.entryWanted(i, row); !ok || err != nil {
+	if x := &w.t.Indexes[i]; v.kept != nil && x.KeepsValues {
+		for j := range v.kept[i] {
+			if k := &x.Columns[j]; k.Expr == nil {
+				v.kept[i][j] = v.row[w.t.MustOrdinal(k.Num)]
+			}
+		}
+		return v.kept[i], nil
+	}
+	if ok, err := w.entryWanted(i, v.row); !ok || err != nil {
 		return nil, err
 	}
-	return w.keyValues(i, row, buf)
+	return w.keyValues(i, v.row, buf)
 }
 
 // encode sets w.key and w.value to the encoded row, and returns its new external values. The key of nil is empty.
@@ -260,9 +258,10 @@ func (w *writer) assignRowID(row types.Row) error {
 	return err
 }
 
-// replace replaces the stored row old by row, with their index entries. Either may be nil. The caller
+// replace replaces the stored row was by row, with their index entries. Either may be missing. The caller
 // has checked the new keys, unless they are checked late. stored is as in change. Afterwards, w.key is the key of row.
-func (w *writer) replace(old, stored types.Row, oldKey []byte, row types.Row) error {
+func (w *writer) replace(was version, stored types.Row, oldKey []byte, row types.Row) error {
+	old := was.row
 	if old == nil {
 		stored = nil
 	} else if err := w.ownRow(oldKey); err != nil {
@@ -290,21 +289,32 @@ func (w *writer) replace(old, stored types.Row, oldKey []byte, row types.Row) er
 		err = w.writeExternal(old, stored, row, external)
 	}
 	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
-		switch x := &w.t.Indexes[i]; {
-		case w.unaffected(i, old, row) || old == nil && !x.State.WritesInserts():
-		case x.Vector():
-			err = w.updateVector(i, old, row)
-		case x.Inverted():
-			err = w.updateKeys(i, old, row)
-		default:
-			err = w.updateEntry(i, old, row)
+		if !w.unaffected(i, old, row) && (old != nil || w.t.Indexes[i].State.WritesInserts()) {
+			err = w.updateIndex(i, was, oldKey, row)
 		}
 	}
 	return err
 }
 
-// updateEntry replaces the entry of old in B-tree index i by that of row. Either row may be nil.
-func (w *writer) updateEntry(i int, old, row types.Row) error {
+// updateIndex is the part of replace for index i.
+func (w *writer) updateIndex(i int, old version, oldKey []byte, row types.Row) (err error) {
+	x, now := &w.t.Indexes[i], version{row: row}
+	if keepsValues(x) {
+		if now, err = w.updateKept(i, old, oldKey, row); err != nil {
+			return err
+		}
+	}
+	switch {
+	case x.Vector():
+		return w.updateVector(i, old, now)
+	case x.Inverted():
+		return w.updateKeys(i, old, now)
+	}
+	return w.updateEntry(i, old, now)
+}
+
+// updateEntry replaces the entry of old in B-tree index i by that of row. Either may be missing.
+func (w *writer) updateEntry(i int, old, row version) error {
 	x := &w.t.Indexes[i]
 	if err := w.updateSideEntries(i, old, row); err != nil {
 		return err
@@ -319,11 +329,8 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		return err
 	}
 	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
-	if was.exclusive && (!x.State.Readable() || w.userDefined[i] && !w.trusted) {
-		if removes, err = w.ownsEntry(i, was.key, was.value); err == nil && !removes && x.State.Readable() {
-			return sqlstate.New(sqlstate.IndexCorrupted, "the functions of index %q return the key of another row", x.Name).
-				WithHint("The functions of an index must not depend on settings or on tables.")
-		} else if err != nil || same && !removes {
+	if was.exclusive && !x.State.Readable() {
+		if removes, err = w.ownsEntry(i, was.key, was.value); err != nil || same && !removes {
 			return err // the index build will report the duplicate, if the other row still exists then
 		}
 	}
@@ -340,7 +347,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 		if held, err := w.lockEntry(now.key); err != nil {
 			return err
 		} else if held != nil {
-			return w.duplicate(x, row)
+			return w.duplicate(x, row.row)
 		}
 	}
 	return w.insertKey(now.key, now.value, now.exclusive && x.Unique)
@@ -348,8 +355,7 @@ func (w *writer) updateEntry(i int, old, row types.Row) error {
 
 // ownsEntry reports whether a changing row must write the key of its index entry. While a unique index is being built, another
 // row with the same values may have its entry at this key. That entry must stay, because otherwise the index would lack the other
-// row. The same can happen if a function of the index returns another result than before, for example in another time zone. ownsEntry
-// locks the key, so that the result remains valid.
+// row. ownsEntry locks the key, so that the result remains valid.
 //
 // If there is no entry at the key, the result is true, and the caller writes an entry or a deletion. This write is necessary
 // because the index build may have read the row before the change. Without it, the build could insert an entry for the old row at

@@ -163,6 +163,9 @@ type Context struct {
 	PostgresHas func(function string) bool
 	// ViewCatalog returns the catalog with the search path of a view. If it is nil, Catalog is used.
 	ViewCatalog func(searchPath []string) Catalog
+	// SessionCatalog has the search path and the rights of the session, even if Catalog is a result of ViewCatalog. It must be set together with
+	// ViewCatalog.
+	SessionCatalog Catalog
 	// Refresh is the materialized view that the statement fills, or 0. The statement may write this view. Reading the view means
 	// running its query, except with ONLY.
 	Refresh catalog.ID
@@ -197,8 +200,6 @@ type Context struct {
 	Where ast.Expr
 	// NoInlining keeps the calls of SQL functions that could be replaced by their bodies.
 	NoInlining bool
-	// builtinBodies limits inlining to bodies that cannot have taken a user's object from the search path (forIndexEntries).
-	builtinBodies bool
 	// scope is set for a statement that was produced by rules (see BindStep).
 	scope *ruleScope
 	// ForKeys says that the expressions compute the keys of an index or of partitions, and so must not depend on the session.

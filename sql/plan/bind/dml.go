@@ -330,8 +330,6 @@ func (b *binder) fillChecksAndDefaults(w *plan.TargetWrite, it *nsItem) error {
 // fillIndexes binds the expressions, predicates and operators of the target's indexes. it is the item of the new row.
 func (b *binder) fillIndexes(w *plan.TargetWrite, it *nsItem) error {
 	t := w.Rel.Table
-	defer func(outer *Context) { b.pc = outer }(b.pc)
-	b.pc = b.pc.forIndexEntries()
 	w.IndexPreds = make([]expr.Expr, len(t.Indexes))
 	w.IndexExprs = make([][]expr.Expr, len(t.Indexes))
 	for i := range t.Indexes {

@@ -91,15 +91,10 @@ func (x inliner) expression() expr.Expr {
 	}
 	pc := *b.pc
 	pc.ParamTypes, pc.ParamValues, pc.Routine = nil, nil, ScopeOf(f)
-	pc.Procedure, pc.ImplicitCasts = nil, f.Standard == 0
+	pc.Procedure, pc.ImplicitCasts, pc.Catalog = nil, f.Standard == 0, pc.catalogOfBody(f)
 	for _, a := range c.Args {
 		pc.ParamTypes = append(pc.ParamTypes, a.Type())
 	}
-	if f.Standard != 0 && pc.ViewCatalog != nil {
-		pc.Catalog = pc.ViewCatalog(f.SearchPath)
-	}
-	usesPath := pc.builtinBodies && f.Standard == 0
-	pc.NoInlining = pc.NoInlining || usesPath // usesUserObject must see the calls
 	in := newBinder(b.ctx, &pc)
 	in.expanding, in.expansions = slices.Clone(b.expanding), b.expansions
 	defer in.expand(f.ID)()
@@ -115,7 +110,7 @@ func (x inliner) expression() expr.Expr {
 		body = expr.ToKnown(b.s, body)
 	}
 	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
-	if !ok || err != nil || in.md.HasCollations || usesPath && usesUserObject(body) || expr.Has(body, beyond[c.Fn.Volatility]) {
+	if !ok || err != nil || in.md.HasCollations || expr.Has(body, beyond[c.Fn.Volatility]) {
 		return nil
 	}
 	uses := make([]int, len(c.Args))
@@ -160,29 +155,6 @@ func (x inliner) expression() expr.Expr {
 	})
 }
 
-// forIndexEntries returns the context for the expressions that compute the entries of indexes. The writer may run their
-// functions under another search path than that of the statement (session.State.WithTrustedPath).
-func (pc *Context) forIndexEntries() *Context {
-	copied := *pc
-	copied.builtinBodies = true
-	return &copied
-}
-
-// usesUserObject reports whether the body of a function names a user-defined function, operator or type, or has the OID of an object.
-func usesUserObject(body expr.Expr) (found bool) {
-	expr.Walk(body, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.Param:
-			return false
-		case *expr.Const:
-			found = found || e.T.IsReg() && catalog.ID(e.Value.OID()) >= catalog.FirstUserID
-		}
-		found = found || e.OwnTraits().Any(expr.CallsUserCode) || catalog.ID(e.Type().OID) >= catalog.FirstUserID
-		return !found
-	})
-	return found
-}
-
 // inlineTable replaces the call of an SQL function in FROM by its query, so that conditions and limits reach the tables. It returns
 // scan if that is not possible. It follows PostgreSQL's inline_set_returning_function.
 func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
@@ -198,7 +170,8 @@ func (b *binder) inlineTable(scan *plan.FuncScan) (plan.Node, error) {
 	q, cols := x.body(), scan.Funcs[0].Cols
 	args, argTypes := slices.Clone(call.Args), make([]*types.T, len(call.Args))
 	for i, a := range args {
-		if expr.Has(a, expr.Immovable) || sizeOf(a) > tableArgMax {
+		_, isRow := a.(*expr.RowExpr) // the body would compare it field by field
+		if isRow || expr.Has(a, expr.Immovable) || sizeOf(a) > tableArgMax {
 			return scan, nil
 		}
 		if argTypes[i] = parameterType(a.Type()); argTypes[i] != a.Type() {

@@ -590,6 +590,11 @@ func (b *binder) hasOptions(t *catalog.Table, c *catalog.IndexColumn, k conflict
 	return family == ownFamily && takes == ownTakes
 }
 
+// indexesExpr reports whether an index of the target has an expression with the given expr.Key. An inlined call can be a bare column.
+func indexesExpr(ins *plan.Insert, key string) bool {
+	return slices.ContainsFunc(slices.Concat(ins.IndexExprs...), func(e expr.Expr) bool { return e != nil && expr.Key(e) == key })
+}
+
 // inferArbiters returns the unique indexes on exactly the columns and expressions in ON CONFLICT, with the options given there.
 func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) ([]*catalog.Index, error) {
 	t, oc := w.table, s.OnConflict
@@ -606,8 +611,6 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		return nil, err
 	}
 	defer b.level.see(it)()
-	defer func(outer *Context) { b.pc = outer }(b.pc)
-	b.pc = b.pc.forIndexEntries() // like the expressions with which these are compared
 	for _, e := range oc.Elems {
 		if e.Column != "" {
 			at := slices.IndexFunc(columns, func(c viewColumn) bool { return c.name == e.Column })
@@ -629,8 +632,14 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 		if err != nil {
 			return nil, err
 		}
-		exprs[expr.Key(x)] = true
-		if err := key(e, conflictKey{expr: expr.Key(x)}); err != nil {
+		k := conflictKey{expr: expr.Key(x)}
+		if ref, ok := x.(*expr.ColumnRef); ok && slices.Contains(ins.New, plan.ColID(ref.Ordinal)) && !indexesExpr(ins, k.expr) {
+			k = conflictKey{num: t.Columns[slices.Index(ins.New, plan.ColID(ref.Ordinal))].Num} // a column in parentheses
+			cols[k.num] = true
+		} else {
+			exprs[k.expr] = true
+		}
+		if err := key(e, k); err != nil {
 			return nil, err
 		}
 	}
@@ -682,9 +691,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 				return
 			}
 		}
-		if len(x.Columns) == len(cols)+len(exprs) {
-			out = append(out, x)
-		}
+		out = append(out, x)
 	}
 	if !t.HasRowID() {
 		match(&t.Primary, -1)

@@ -334,9 +334,6 @@ func (b *binder) parameterDefault(fn *expr.Function, k int) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	for c, ok := x.(*expr.Cast); ok && c.Collation != 0; c, ok = x.(*expr.Cast) {
-		x = c.Arg // only the written arguments determine the collation of a call
-	}
 	return expr.NewAssignment(b.s, x, params[k].Type, params[k].Name)
 }
 
@@ -487,11 +484,20 @@ func RoutineContext(pc *Context, f *catalog.Function, args []*types.T) *Context 
 	for i, t := range args {
 		in.ParamTypes[i] = parameterType(t)
 	}
-	in.Routine, in.ImplicitCasts = ScopeOf(f), f.Standard == 0
-	if f.Standard != 0 && pc.ViewCatalog != nil {
-		in.Catalog = pc.ViewCatalog(f.SearchPath)
-	}
+	in.Routine, in.ImplicitCasts, in.Catalog = ScopeOf(f), f.Standard == 0, pc.catalogOfBody(f)
 	return &in
+}
+
+// catalogOfBody returns the catalog for the names in the body of f. Those of a standard body were checked when f was created. A body in a string
+// is bound with the search path and the rights of the session, whichever definition has called it.
+func (pc *Context) catalogOfBody(f *catalog.Function) Catalog {
+	switch {
+	case pc.ViewCatalog == nil:
+		return pc.Catalog
+	case f.Standard != 0:
+		return pc.ViewCatalog(f.SearchPath)
+	}
+	return pc.SessionCatalog
 }
 
 // parameterType returns the type that an argument has in the body of a function. It has no modifier there.

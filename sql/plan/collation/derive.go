@@ -435,8 +435,11 @@ func (c *collations) inputs(e expr.Expr) (s collation) {
 			children = append(children, k.Else)
 		}
 	}
-	for _, x := range children {
-		s = c.merge(s, c.of(x))
+	call, _ := e.(*expr.Call)
+	for i, x := range children {
+		if call == nil || !slices.Contains(call.Omitted, i) {
+			s = c.merge(s, c.of(x))
+		}
 	}
 	return s
 }

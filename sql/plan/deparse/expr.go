@@ -704,7 +704,7 @@ func (p *printer) in(e *ast.In) {
 		})
 		return
 	}
-	if p.unbound {
+	if p.unbound || isRow(e.X) && slices.ContainsFunc(p.inParts(e).each, isRow) { // = would compare cast rows as values
 		p.w("(")
 		p.inner(operand{e: e.X}, inAny)
 		p.wIf(e.Not, " NOT")

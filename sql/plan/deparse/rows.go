@@ -49,11 +49,19 @@ func splitRows(e ast.Expr) ast.Expr {
 	return e
 }
 
+// isRow reports whether e is ROW(...), with or without casts.
+func isRow(e ast.Expr) bool {
+	if c, ok := e.(*ast.Cast); ok {
+		return isRow(c.X)
+	}
+	return ast.Is[*ast.Row](e)
+}
+
 // rowsOf returns the columns of two rows of the same length, or nil if l and r are anything else.
 func rowsOf(l, r ast.Expr) (left, right []ast.Expr) {
-	a, isRow := l.(*ast.Row)
-	b, areRows := r.(*ast.Row)
-	if !isRow || !areRows || len(a.Elems) != len(b.Elems) || len(a.Elems) == 0 {
+	a, isLeft := l.(*ast.Row)
+	b, isRight := r.(*ast.Row)
+	if !isLeft || !isRight || len(a.Elems) != len(b.Elems) || len(a.Elems) == 0 {
 		return nil, nil
 	}
 	return a.Elems, b.Elems

@@ -77,13 +77,7 @@ func (nz *normalizer) normalize(n plan.Node, conds []expr.Expr) plan.Node {
 		return filter(n, conds)
 	}
 	n = plan.MapInputs(n, func(in plan.Node) plan.Node { return nz.normalize(in, nil) })
-	w, writes := n.(interface{ IndexCallsUserCode(expr.Expr) bool })
-	return filter(plan.MapExprs(n, func(e expr.Expr) expr.Expr {
-		if writes && w.IndexCallsUserCode(e) {
-			return e
-		}
-		return nz.fold(e)
-	}), conds)
+	return filter(plan.MapExprs(n, nz.fold), conds)
 }
 
 // fold evaluates constant expressions, also in subqueries. If that fails, the statement fails only if the final plan needs the

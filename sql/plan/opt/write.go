@@ -107,7 +107,7 @@ func (o *optimizer) lowerWrite(w *plan.TargetWrite, done map[catalog.ID]*plan.Ta
 		switch {
 		case e == nil:
 			return nil
-		case w.Referencing || w.IndexCallsUserCode(e):
+		case w.Referencing:
 			return o.lowerUnevaluated(e, lay)
 		case !named:
 			return o.lowerUnevaluated(o.rules.fold(e), lay)

@@ -131,7 +131,7 @@ func (e *epoch) table(id catalog.ID) *catalog.Table {
 func (e *epoch) owner(key keys.Key) (*catalog.Table, *catalog.Index) {
 	id, _, _ := keys.DecodeTable(key)
 	t := e.table(catalog.ID(id))
-	if t == nil || rowenc.IsExternalKey(key) {
+	if t == nil || rowenc.IsExternalKey(key) || rowenc.IsKeptKey(key) {
 		return nil, nil
 	}
 	var prefix [16]byte

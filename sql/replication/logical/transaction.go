@@ -281,7 +281,7 @@ func (o *output) storedRowsOfKind(ctx context.Context, st *storedTable, k kind) 
 func (o *output) handsOver(ctx context.Context, t *catalog.Table) (found bool, err error) {
 	for i := 0; i < len(t.Indexes) && !found && err == nil; i++ {
 		if x := &t.Indexes[i]; x.Unique {
-			found, err = o.hasChange(ctx, t.IndexSpan(x), func(c *change) bool {
+			found, err = o.hasChange(ctx, keys.Span{Start: t.IndexSpan(x).Start, End: rowenc.Of(t).EntriesEnd(x)}, func(c *change) bool {
 				c.table, c.index = t, x
 				from, to, err := c.handover()
 				return err != nil || !bytes.Equal(from, to)

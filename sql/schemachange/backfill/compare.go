@@ -66,6 +66,9 @@ func (w *indexEncoder) eachEntry(ctx context.Context, fn func() error) error {
 		if w.vector == nil {
 			return w.entries(row, fn)
 		}
+		if ok, err := w.computeAsOwner(row); !ok || err != nil {
+			return err
+		}
 		e, err := w.vectorEntry(row)
 		if err != nil {
 			return err

@@ -34,7 +34,7 @@ type indexEncoder struct {
 	row        types.Row // the row of the last entry
 	// exclusive means that no other row may have an entry with the same key.
 	exclusive bool
-	// side marks a side entry of a tree. The ordinary entry of the same row comes first.
+	// side marks a side entry of a tree, or kept values. The ordinary entries of the same row come first.
 	side bool
 	// vector is set for a vector index. graphs is then set unless the index is built online.
 	vector *vectorindex.Index
@@ -120,11 +120,33 @@ func (w *indexEncoder) computeAsOwner(row types.Row) (ok bool, err error) {
 // each row. An inverted index has one for each key, and a partial index may have none.
 func (w *indexEncoder) entries(row types.Row, fn func() error) error {
 	w.row = row
-	if w.vector != nil {
-		return w.logEntries(row, fn)
-	}
 	if ok, err := w.computeAsOwner(row); !ok || err != nil {
 		return err
+	}
+	if err := w.entriesOfValues(row, fn); err != nil {
+		return err
+	}
+	return w.keptValues(row, fn)
+}
+
+// keptValues is like entries for the kept values of a row whose values have been computed.
+func (w *indexEncoder) keptValues(row types.Row, fn func() error) error {
+	if !w.ix.KeepsValues {
+		return nil
+	}
+	rowKey, err := w.codec.AppendRowKey(nil, row)
+	if err != nil {
+		return err
+	}
+	w.key, w.value, w.exclusive, w.side = w.codec.KeptKey(w.ix, rowKey), rowenc.EncodeKept(w.ix, w.values), false, true
+	defer func() { w.side = false }()
+	return fn()
+}
+
+// entriesOfValues is like entries for a row whose values have been computed. It omits the kept values.
+func (w *indexEncoder) entriesOfValues(row types.Row, fn func() error) error {
+	if w.vector != nil {
+		return w.logEntries(row, fn)
 	}
 	entry := func(values []types.Datum, payload string) (err error) {
 		w.key, w.value, w.exclusive, err = w.codec.Entry(w.key[:0], w.value[:0], w.ix, values, row)
@@ -167,7 +189,7 @@ func (w *indexEncoder) sideEntries(fn func() error) error {
 // add writes the entries of a row.
 func (w *indexEncoder) add(ctx context.Context, out *Writer, row types.Row) error {
 	if w.graphs != nil {
-		return w.addToGraphs(ctx, row)
+		return w.addToGraphs(ctx, out, row)
 	}
 	return w.entries(row, func() error {
 		if w.exclusive && !w.side && !w.unique.add(w.key) {

@@ -149,6 +149,10 @@ func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key,
 		return nil, 0, err
 	}
 	resume = slices.Clone(resume)
+	indexed, err := b.indexedByWriters(ctx, txn, &rows)
+	if err != nil {
+		return nil, 0, err
+	}
 	var unique []uniqueEntry
 	var buffered int64
 	for key, value := range rows.Pairs {
@@ -157,7 +161,10 @@ func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key,
 			resume = bytes.Clone(key)
 			break
 		}
-		if n++; b.limit <= lockRows {
+		if n++; indexed[n-1] {
+			continue
+		}
+		if b.limit <= lockRows {
 			locked, ok, err := txn.Get(ctx, key, kv.LockShare)
 			if err != nil {
 				return nil, 0, err
@@ -179,6 +186,23 @@ func (b *online) portion(ctx context.Context, txn catalog.Txn) (resume keys.Key,
 		}
 	}
 	return resume, n, b.insertUnique(ctx, txn, unique)
+}
+
+// indexedByWriters reports for each row whether a writer has stored its kept values, and thus its entries. The backfill must skip such a row.
+// Its own calls of the functions may give other results, and nobody would then remove the entries of the writer.
+func (b *online) indexedByWriters(ctx context.Context, txn catalog.Txn, rows *kv.Rows) ([]bool, error) {
+	indexed := make([]bool, rows.Count)
+	if !b.ix.KeepsValues {
+		return indexed, nil
+	}
+	var ks [][]byte
+	for key := range rows.Pairs {
+		ks = append(ks, b.encoder.codec.KeptKey(b.ix, key))
+	}
+	return indexed, txn.GetMany(ctx, ks, kv.LockNone, func(i int, kept []byte) error {
+		indexed[i] = kept != nil
+		return nil
+	})
 }
 
 // entries is indexEncoder.entries for a stored row.

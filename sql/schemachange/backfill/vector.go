@@ -7,11 +7,8 @@ import (
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// vectorEntry returns the entry of a row in a vector index.
+// vectorEntry returns the entry in a vector index for a row whose values have been computed.
 func (w *indexEncoder) vectorEntry(row types.Row) (none vectorindex.Entry, err error) {
-	if ok, err := w.computeAsOwner(row); !ok || err != nil {
-		return none, err
-	}
 	key, err := w.codec.AppendRowKey(nil, row)
 	if err != nil {
 		return none, err
@@ -20,15 +17,21 @@ func (w *indexEncoder) vectorEntry(row types.Row) (none vectorindex.Entry, err e
 }
 
 // addToGraphs adds a row to a vector index that nobody else can access.
-func (w *indexEncoder) addToGraphs(ctx context.Context, row types.Row) error {
+func (w *indexEncoder) addToGraphs(ctx context.Context, out *Writer, row types.Row) error {
+	if ok, err := w.computeAsOwner(row); !ok || err != nil {
+		return err
+	}
 	e, err := w.vectorEntry(row)
 	if err != nil {
 		return err
 	}
-	return w.graphs.Add(ctx, e)
+	if err := w.graphs.Add(ctx, e); err != nil {
+		return err
+	}
+	return w.keptValues(row, func() error { return out.Put(ctx, w.ix, w.key, w.value) })
 }
 
-// logEntries is like entries for a vector index that is built online.
+// logEntries is like entriesOfValues for a vector index that is built online.
 func (w *indexEncoder) logEntries(row types.Row, fn func() error) error {
 	e, err := w.vectorEntry(row)
 	if err != nil {

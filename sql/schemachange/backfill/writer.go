@@ -65,7 +65,7 @@ func NewWriter(ctx context.Context, h BuildHost, t *catalog.Table, indexes ...*c
 
 // Put writes an entry of ix. It copies key and value.
 func (w *Writer) Put(ctx context.Context, ix *catalog.Index, key, value []byte) error {
-	space := keySpace{ix, rowenc.IsExternalKey(key)}
+	space := keySpace{ix, rowenc.IsExternalKey(key) || rowenc.IsKeptKey(key)}
 	b := w.buffers[space]
 	if b == nil {
 		b = new(sortBuffer)

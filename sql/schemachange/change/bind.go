@@ -280,7 +280,22 @@ func (x *Txn) RowExpr(t *catalog.Table, bound expr.Expr, stored string, uses []c
 		columns = append(columns, ColumnsOf(t, bound)...)
 	}
 	slices.Sort(columns)
-	return &catalog.Expr{SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses)}
+	return &catalog.Expr{
+		SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses), UsesOutputSettings: usesOutputSettings(bound),
+	}
+}
+
+// usesOutputSettings reports whether e converts a value to a text whose form a setting determines.
+func usesOutputSettings(e expr.Expr) (found bool) {
+	varies := func(t *types.T) bool {
+		return t.Family == types.FamFloat || t.Basic().OID == types.OIDBytea || t.Category == types.CatGeometric
+	}
+	expr.Walk(e, func(e expr.Expr) bool {
+		c, isCast := e.(*expr.Cast)
+		found = found || isCast && c.T.Category == types.CatString && c.Arg.Type().ContainsFunc(varies)
+		return !found
+	})
+	return found
 }
 
 // BindDefault binds the DEFAULT of a column and converts it to the column's type.

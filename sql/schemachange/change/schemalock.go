@@ -332,7 +332,7 @@ func (x *Txn) Renumber(t *catalog.Table) error {
 		if err != nil {
 			return err
 		}
-		ix.ID = uint32(id)
+		ix.ID, ix.KeepsValues = uint32(id), ix.MustKeepValues(x.Catalog)
 	}
 	return nil
 }

@@ -182,7 +182,7 @@ func New(x *change.Txn, t *catalog.Table, stmt *ast.CreateIndex) (*catalog.Index
 	if ix.OID, err = x.NewID(); err != nil {
 		return nil, err
 	}
-	ix.ID = uint32(ix.OID)
+	ix.ID, ix.KeepsValues = uint32(ix.OID), ix.MustKeepValues(x.Catalog)
 	return ix, nil
 }
 

@@ -38,6 +38,9 @@ import (
 // does not exist yet. A portion can then write the entry only at a later timestamp, at which its read of the row is no longer
 // valid.
 //
+// If the index keeps its values (sql/catalog/rowenc/kept.go), a writer cannot name an entry that does not exist yet. It locks and deletes the key
+// of the row's kept values instead. A portion writes this key together with the entry, so the same argument holds.
+//
 // A transaction whose snapshot is older than the entries must not read the index. The queries of those that have read the table
 // ignore it (catalog.Locks.AsFirstRead). Table.ValidFrom moves the snapshots of the others forward or makes them fail.
 //

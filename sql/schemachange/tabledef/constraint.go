@@ -114,7 +114,7 @@ func AddKey(x *change.Txn, t *catalog.Table, k *ast.TableConstraint) error {
 	if err := x.NewIDs(&ix.OID, &ix.ConstraintOID); err != nil {
 		return err
 	}
-	ix.ID = uint32(ix.OID)
+	ix.ID, ix.KeepsValues = uint32(ix.OID), ix.MustKeepValues(x.Catalog)
 	if primary && ix.CanCluster() {
 		t.Primary = ix
 	} else {

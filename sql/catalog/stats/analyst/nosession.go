@@ -16,15 +16,12 @@ type noSession struct{}
 
 var errNoSession = sqlstate.New(sqlstate.InternalError, "a background execution needs a session")
 
-func (noSession) MaySelect(*catalog.Table, catalog.AttNum) bool          { return false }
-func (noSession) HidesRows(*catalog.Table) bool                          { return true }
-func (noSession) Firing(int, int)                                        {}
-func (noSession) SchemaName(catalog.ID) string                           { return "" }
-func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string { return "" }
-func (noSession) RowID(context.Context, *catalog.Table) (int64, error)   { return 0, errNoSession }
-func (noSession) ComputeIndexed(*catalog.Table, *catalog.Index, func() error) (bool, error) {
-	return false, errNoSession
-}
+func (noSession) MaySelect(*catalog.Table, catalog.AttNum) bool                 { return false }
+func (noSession) HidesRows(*catalog.Table) bool                                 { return true }
+func (noSession) Firing(int, int)                                               {}
+func (noSession) SchemaName(catalog.ID) string                                  { return "" }
+func (noSession) IndexColumn(*catalog.Table, *catalog.Index, int) string        { return "" }
+func (noSession) RowID(context.Context, *catalog.Table) (int64, error)          { return 0, errNoSession }
 func (noSession) AsOwner(*expr.EvalContext, *catalog.Table, func() error) error { return errNoSession }
 func (noSession) RunAction(*expr.EvalContext, *write.Action) error              { return errNoSession }
 func (noSession) UseLate(*plan.TableWrite, bool) (bool, error)                  { return false, errNoSession }

@@ -469,7 +469,6 @@ insert into days values ('2020-01-01 20:00'), ('2020-01-02 20:00');
 grant select, delete on days to ra_intruder;
 set role ra_intruder;
 set timezone = 'Asia/Tokyo';
--- @differs the function is not immutable, and returns the key of the other row
 delete from days where at < '2020-01-02 12:00';
 reset role;
 set timezone = 'UTC';
@@ -498,9 +497,25 @@ create operator public.|| (leftarg = varchar, rightarg = int, function = trap.jo
 create domain open.tag as text check (trap.lower(value) <> '');
 delete from parent;
 set search_path = trap, pg_catalog, public;
--- @differs PostgreSQL computes the constant part of the key under the path of the writer
 insert into suffixed values ('x');
 reset search_path;
+reset role;
+-- A body in a string has the path and the rights of the session, even if a stored definition calls it.
+create schema closed;
+create function closed.secret() returns text language sql as $$select 'secret'$$;
+create table closed.shared as select 'secret' as s;
+grant select on closed.shared to public;
+set role ra_intruder;
+set check_function_bodies = off;
+create function trap.peek() returns text language sql as $$select closed.secret()$$;
+create function trap.peek_rows() returns setof text stable language sql as $$select s from closed.shared$$;
+create function trap.wrapped() returns text language sql return trap.peek();
+create function trap.wrapped_rows() returns setof text stable language sql begin atomic select * from trap.peek_rows(); end;
+create materialized view trap.peeked as select trap.peek() with no data;
+create materialized view trap.peeked_rows as select * from trap.peek_rows() with no data;
+create view trap.peeking as select trap.peek(), * from trap.peek_rows();
+-- @each try = select trap.wrapped() | select * from trap.wrapped_rows() | refresh materialized view trap.peeked | refresh materialized view trap.peeked_rows | table trap.peeking
+do $$ begin execute '{try}'; exception when others then raise notice '%', sqlerrm; end $$;
 reset role;
 drop table victim;
 drop owned by ra_intruder cascade;

@@ -145,3 +145,23 @@ from unnest('{sql,german,postgres}'::text[]) style, unnest('{3,-5.5,America/Sao_
 create table words as select nullif('w' || g % 30000, 'w7') collate ci as s, nullif(g % 3, 0) * 1.0 as n, array[nullif(g % 2, 0)] as a from generate_series(1, 40000) g;
 -- @each op = except | except all | intersect | intersect all
 select count(*), count(s), count(n) from (select s, n, a from words {op} select upper(s), n * 1.00, a from words where length(s) < 6 or s is null) x;
+
+-- No default gives its collation to the call.
+create domain loose_text as text collate ci;
+create function raised(a text, b text default current_user) returns text language plpgsql as $$begin return upper(a); end$$;
+create function is_loose(a text, b loose_text default 'abc', c text default lower('x' collate ci)) returns bool language plpgsql as $$begin return a = 'abc'; end$$;
+select raised('é') = upper('é'), raised(s collate ci) = 'abc', is_loose(s), is_loose(s, c => 'x') from t order by i;
+
+-- An argument is a value, even if the call has ROW(...).
+create function matching(a pixel) returns setof int language sql stable as $$select i from t where (i, null)::pixel in (a)$$;
+select * from matching((1, null));
+select (i, null)::pixel in ((1, null)::pixel, (select (2, 2)::pixel)) from t order by i;
+create view listed as select (i, null)::pixel in ((1, null)::pixel) as a, (i, null::int) not in ((1, null)::pixel, (2, 2)) as b from t;
+do $$ begin execute 'create view listed_again as ' || pg_get_viewdef('listed'); end $$;
+select * from listed_again order by 1, 2;
+
+create table keyed (x int primary key, y int);
+create unique index on keyed ((y));
+insert into keyed values (1, 1);
+-- @each target = (x) | (y) | ((x)), x | (x + 0)
+insert into keyed values (1, 1) on conflict ({target}) do update set y = 1 returning *;

@@ -1,0 +1,102 @@
+-- A writer never calls the functions of an index for an old row. Here they add a setting to their argument, and fail if it is 0. So an entry
+-- would stay behind, or the statement would fail. Queries use the setting with which the remaining rows were written.
+-- @separate the settings and the rows change from statement to statement
+create function shift(n int) returns int immutable language plpgsql as $$
+  begin return n + 100 / current_setting('kept.divisor')::int; end$$;
+set kept.divisor = 1;
+set enable_seqscan = off;
+set enable_bitmapscan = off;
+
+create table parent (id int primary key);
+insert into parent select generate_series(1, 3);
+create table t (id int primary key, p int references parent on delete cascade on update cascade, n int, note text);
+create unique index t_unique on t (shift(n));
+create index t_mixed on t (p, (shift(n) || note) desc) include (note);
+create index t_partial on t (n) where shift(n) > 105;
+create index t_inverted on t using gin ((array[shift(n), 0]));
+create index t_tree on t using gist (int4range(0, shift(n)));
+insert into t select i, i % 3 + 1, i, 'a' from generate_series(1, 600) i;
+-- These indexes are built from existing rows.
+alter table t add exclude using gist (int4range(shift(n), shift(n) + 1) with &&) where (shift(n) > 0);
+create index concurrently t_late on t (shift(n) desc nulls last, id);
+
+set kept.divisor = 0;
+delete from t where id = 1;
+delete from t where id > 20;
+delete from parent where id = 3;
+merge into t using (values (3), (4)) v (id) on t.id = v.id when matched then delete;
+
+set kept.divisor = 2;
+update t set n = n + 1000 where id = 6;
+update t set id = -id, n = n + 1000 where id = 7;
+-- The key of the new row is that of no old row, but it is the old key of another one in the second statement.
+update t set n = n + 1000 where id in (9, 10);
+update t set n = 62 where id = 13;
+-- The row keeps its key.
+update t set n = n + 50 where id = 12 returning n;
+set kept.divisor = 0;
+delete from t where id in (6, -7, 9, 10, 12);
+
+set kept.divisor = 1;
+insert into t values (1, 1, 1, 'b'), (6, 1, 6, 'b'), (12, 1, 12, 'b'), (21, 1, 21, 'b'), (22, 1, null, null);
+insert into t values (30, 1, 21, 'c') on conflict (shift(n)) do update set n = 31, note = 'c';
+insert into t values (30, 1, 21, 'c') on conflict (shift(n)) do update set n = 32 returning *;
+insert into t values (40, 1, 21, 'd');
+update t set note = 'e' where id < 13;
+update parent set id = 4 where id = 2;
+begin;
+savepoint a;
+delete from t where id < 14;
+rollback to a;
+update t set n = 2 where id = 1;
+update t set n = 3 where id = 1;
+delete from t where id = 1;
+commit;
+
+create view found as select
+  (select array_agg(id order by id) from t where shift(n) > 0) as by_key,
+  (select array_agg(id order by id) from (select id from t order by shift(n) desc nulls last, id) x) as by_order,
+  (select array_agg(note order by note) from t where p > 0) as by_prefix,
+  (select array_agg(n order by n) from t where shift(n) > 105 and n > 0) as by_predicate,
+  (select array_agg(id order by id) from t where array[shift(n), 0] @> '{0}') as by_element,
+  (select array_agg(id order by id) from t where int4range(0, shift(n)) @> 1) as by_range;
+table found;
+create extension amcheck;
+-- @each index = t_unique | t_mixed | t_partial | t_late
+select bt_index_check('{index}', true);
+
+-- A new copy of the table has its own values.
+alter table t add extra int default shift(1) + (random() * 0)::int;
+reindex index t_unique;
+create table copied (like t including all);
+insert into copied select * from t;
+set kept.divisor = 0;
+delete from t where id > 15;
+delete from copied;
+set kept.divisor = 1;
+insert into copied select * from t;
+table found;
+
+-- Rows change their partitions.
+create table parted (k int, n int) partition by list (k);
+create table one partition of parted for values in (1);
+create unique index on parted (k, shift(n));
+create table two partition of parted for values in (2);
+insert into parted values (1, 1), (1, 2), (2, 3);
+set kept.divisor = 2;
+update parted set k = 3 - k;
+set kept.divisor = 0;
+delete from parted;
+-- @each divisor = 1 | 2
+do $$ begin set local kept.divisor = {divisor}; insert into parted select k, n from generate_series(1, 2) k, generate_series(1, 3) n; end $$;
+
+-- The text of a number depends on a setting, although its conversion counts as immutable.
+create table measured (f float8, b bytea);
+create unique index on measured ((f::text));
+create unique index on measured ((b::text));
+insert into measured values (1.0 / 3, 'a');
+set extra_float_digits = -10;
+set bytea_output = escape;
+delete from measured;
+reset all;
+insert into measured values (1.0 / 3, 'a');
