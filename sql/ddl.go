@@ -417,7 +417,8 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	})
 }
 
-// Maintain is for change.Session. The search path stays only if a role with the owner's rights has chosen it.
+// Maintain is for change.Session. The search path stays only if a client with the owner's rights has chosen it. In a SECURITY DEFINER
+// function, the caller may have.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	s, settings := d.state, change.MaintenanceSettings
 	switch {
@@ -427,7 +428,7 @@ func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 			return err
 		}
 		settings = []catalog.Param{{Name: "search_path", Value: path}}
-	case d.Catalog().Rights().HasRightsOf(s.UserID, owner):
+	case s.Limits&session.FixedRole == 0 && d.Catalog().Rights().HasRightsOf(s.UserID, owner):
 		return s.Maintain(owner, fn)
 	}
 	return s.Maintain(owner, func() error { return d.With(settings, fn) })

@@ -42,6 +42,9 @@ func (srv *Server) Verify(ctx context.Context) (v Verdict, err error) {
 	return v, nil
 }
 
+// undefinedNames are the errors of a function whose body has a name that session.State.PrivatePath does not find. They show no damage.
+var undefinedNames = []sqlstate.Code{sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject}
+
 func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) error {
 	s, err := srv.maintenanceSession(ctx, name)
 	if err != nil {
@@ -62,6 +65,10 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 				return err
 			}
 			e := sqlstate.From(problem)
+			if slices.Contains(undefinedNames, e.Code) {
+				srv.cfg.Logger.Warn("the check skips a function that needs another search path", "database", name, "table", t.Name, "error", e.Message)
+				continue
+			}
 			line := fmt.Sprintf("database %q, table %q.%q: %s", name, coll.SchemaName(t.Schema), t.Name, e.Message)
 			if e.Detail != "" {
 				line += ". " + e.Detail

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 )
 
@@ -83,6 +84,9 @@ func (t *Txn) ReadKeys(ctx context.Context, at Snapshot, reads []Read, opt KeyOp
 		return err
 	}
 	r, before, lock := t.reading(at), t.meta.Seq, reads[0].Lock
+	for i := range reads {
+		invariant.Check((reads[i].Lock.Strength == kv.LockNone) == (lock.Strength == kv.LockNone), "a read must lock all its keys or none")
+	}
 	r.acceptNewer = lock.AcceptNewer
 	switch {
 	case opt.Try:

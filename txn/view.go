@@ -86,7 +86,7 @@ func (v View) GetFollowing(
 	return v.GetEach(ctx, ks, func(int) Locking { return lock }, wanted, f)
 }
 
-// GetEach is like GetFollowing, with a separate lock for each key.
+// GetEach is like GetFollowing, with a separate lock for each key. Either all keys or none must be locked.
 func (v View) GetEach(
 	ctx context.Context, ks [][]byte, lock func(i int) Locking, wanted func(key []byte) bool, f func(i int, value []byte, ts hlc.Timestamp) error,
 ) error {

@@ -201,8 +201,8 @@ type Expr struct {
 	SQL       string       `d:"1"`
 	Columns   []AttNum     `d:"2"` // in the same table
 	DependsOn []Dependency `d:"3"` // sequences, types and other objects
-	// UsesOutputSettings means that the result depends on extra_float_digits or bytea_output, although the expression may count as immutable.
-	UsesOutputSettings bool `d:"4"`
+	// MayVary means that the result may depend on settings or on objects that are not in DependsOn, although the expression may count as immutable.
+	MayVary bool `d:"4"`
 }
 
 // IndexState is the state of an index that is being built or dropped. Writers must obey it. The comment in
@@ -337,7 +337,7 @@ func (x *Index) Expressions() (list []*Expr) {
 // settings or on objects that a user can redefine.
 func (x *Index) MustKeepValues(objects Objects) bool {
 	for _, e := range x.Expressions() {
-		if e.UsesOutputSettings {
+		if e.MayVary {
 			return true
 		}
 		for _, dep := range e.DependsOn {

@@ -212,15 +212,19 @@ func printsWithCatalog(t *types.T) bool {
 // constrained reports whether the making of a value of type t tests the constraints of a domain.
 func constrained(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) }
 
-// castIsStable reports whether a cast depends on session settings. This is so for casts between text and types for times or
+// castIsStable reports whether a cast depends on session settings. This is so for casts between text and types for times, money, enums or
 // object names, and for casts between types with and without a time zone.
 func castIsStable(from, to *types.T) bool {
 	switch {
 	case from.Elem != nil && to.Elem != nil:
 		return castIsStable(from.Elem, to.Elem)
+	case from.Elem != nil && isExtensionValue(to), to.Elem != nil && isExtensionValue(from): // such as real[] and vector
+		return false
 	case from.Elem != nil || to.Elem != nil || from.IsReg() || to.IsReg() || from.OID == types.OIDRecord || to.OID == types.OIDRecord:
 		return true
 	case isText(from) && to.ContainsFunc(isTime), isText(to) && from.ContainsFunc(isTime):
+		return true
+	case from.Category == types.CatString && to.ContainsFunc(hasVariableText), to.Category == types.CatString && from.ContainsFunc(hasVariableText):
 		return true
 	case !isTime(from) && !isTime(to) || from.OID == to.OID:
 		return false
@@ -230,7 +234,12 @@ func castIsStable(from, to *types.T) bool {
 	return from.OID == types.OIDTimestampTZ || to.OID == types.OIDTimestampTZ || from.OID == types.OIDTime && to.OID == types.OIDTimeTZ
 }
 
+func isExtensionValue(t *types.T) bool { return types.OfExtension(t) != "" && !isText(t) }
+
 func isText(t *types.T) bool { return t.Category == types.CatString || t.OID == types.OIDUnknown }
+
+// hasVariableText reports whether the text of a value can change, with ALTER TYPE ... RENAME VALUE or with a locale.
+func hasVariableText(t *types.T) bool { return t.IsEnum() || t.OID == types.OIDMoney }
 
 func isTime(t *types.T) bool {
 	switch t.OID {

@@ -149,7 +149,7 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
 }
 
-// PrivatePath returns the search path without the schemas in which a role that lacks the rights of owner can create objects. Such a role
+// PrivatePath returns the default search path of owner without the schemas in which a role that lacks the rights of owner can create objects. Such a role
 // could overload a name in the code of owner.
 func (s *State) PrivatePath(owner catalog.ID) (string, error) {
 	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
@@ -160,10 +160,7 @@ func (s *State) PrivatePath(owner catalog.ID) (string, error) {
 		return coll.Rights().HasRightsOf(role, owner)
 	}
 	admitsOthers := func(g catalog.Grant) bool { return g.Privileges&catalog.PrivCreate != 0 && !trusted(g.Grantee) }
-	for _, name := range s.Vars.SearchPath {
-		if name == "$user" {
-			name = coll.Rights().RoleName(owner)
-		}
+	for _, name := range []string{coll.Rights().RoleName(owner), "public"} {
 		schema, err := coll.LookupSchema(s.Ctx, name)
 		if err != nil {
 			return "", err

@@ -71,7 +71,7 @@ var branchSchema = []string{`
 	CREATE TABLE part0 PARTITION OF part FOR VALUES WITH (modulus 2, remainder 0);
 	CREATE TABLE part1 PARTITION OF part FOR VALUES WITH (modulus 2, remainder 1);
 	CREATE INDEX ON part USING hnsw (v vector_l2_ops);
-	CREATE INDEX ON part USING hnsw ((same(v)::vector(2)) vector_l2_ops);
+	CREATE INDEX ON part USING hnsw ((same(v::real[])::vector(2)) vector_l2_ops);
 	CREATE TABLE names (r regclass); CREATE INDEX ON names (same(r)); INSERT INTO names VALUES ('item')`, `
 	INSERT INTO item SELECT i*2, i % 37, 'name ' || i, ARRAY[i % 5, 10 + i % 11], repeat('x', i % 150) FROM generate_series(1, 800) i;
 	INSERT INTO note SELECT i, repeat(md5(i::text), CASE i % 20 WHEN 0 THEN 130 ELSE 1 END) FROM generate_series(1, 400) i;

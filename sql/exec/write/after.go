@@ -82,7 +82,7 @@ func (r *State) queueDelete(c *change) error {
 // queueNewRow queues the work for a row that has entered a table, or has changed within it.
 func (r *State) queueNewRow(c *change) error {
 	r.turn += turnsPerChange
-	if err := r.constraints.checkNew(c.to.w, c.replaced().row, c.row); err != nil {
+	if err := r.constraints.checkNew(c.to.w, c.replaced().row, c.after()); err != nil {
 		return err
 	}
 	if c.from != c.to {

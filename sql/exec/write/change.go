@@ -35,8 +35,8 @@ type change struct {
 	via *catalog.Table
 	// oldXmin is the system column xmin of the old row, if a trigger reads it.
 	oldXmin uint32
-	// kept is version.kept for old. It is nil until readKept has run.
-	kept [][]types.Datum
+	// kept is version.kept for old. It is nil until readKept has run. computed is the same for row (change.after).
+	kept, computed []keptValues
 	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.
 	newKeys   []uniqueKey
 	checkedAt int
@@ -115,12 +115,12 @@ func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed)
 // writeRows writes the rows, their index entries and the journal.
 func (c *change) writeRows() error {
 	if c.from != nil && c.from != c.to && !c.vacated {
-		if err := c.from.replace(c.before(), c.stored, c.key, nil); err != nil {
+		if err := c.from.replace(c.before(), c.stored, c.key, version{}); err != nil {
 			return err
 		}
 	}
 	if c.to != nil {
-		if err := c.to.replace(c.replaced(), c.stored, c.key, c.row); err != nil {
+		if err := c.to.replace(c.replaced(), c.stored, c.key, c.after()); err != nil {
 			return err
 		}
 	}

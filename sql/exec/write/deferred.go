@@ -59,6 +59,8 @@ type uniqueCheck struct {
 	// constraint.
 	key, subject []byte
 	row          types.Row
+	// values are those that an exclusion constraint compares.
+	values []types.Datum
 }
 
 // Pending reports whether there are checks or triggers to run at commit.
@@ -214,14 +216,14 @@ rows:
 
 // checkIndexes checks the exclusion constraints and the deferrable unique constraints for a written row, or queues the checks. It
 // covers either the primary key or all others. If old is not nil, the row has replaced it.
-func (q *constraintQueue) checkIndexes(w *writer, old, row types.Row, primary bool) (err error) {
+func (q *constraintQueue) checkIndexes(w *writer, old types.Row, row version, primary bool) (err error) {
 	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
 		switch x := &w.t.Indexes[i]; {
 		case (x.Constraint == 'p') != primary || !x.State.WritesInserts() || x.Deferrable && w.triggersOff():
 		case x.Excludes():
 			err = q.exclude(w, i, old, row)
 		case x.Deferrable && x.Constraint != 0:
-			err = q.queueKey(w, i, old, row)
+			err = q.queueKey(w, i, old, row.row)
 		}
 	}
 	return err

@@ -34,7 +34,7 @@ import (
 
 // exclude checks the exclusion constraint of index i for a row that has been written, or queues the check. If old is not nil, the row
 // has replaced it.
-func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
+func (q *constraintQueue) exclude(w *writer, i int, old types.Row, row version) error {
 	if q.exclusionsProven && !w.t.Indexes[i].Deferrable {
 		return nil
 	}
@@ -42,11 +42,11 @@ func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
 	if values == nil || err != nil {
 		return err
 	}
-	u := uniqueCheck{w: w.plan, index: i, row: types.CloneRow(row)}
+	u := uniqueCheck{w: w.plan, index: i, row: types.CloneRow(row.row), values: types.CloneRow(values)}
 	if u.key, err = w.codec.ExclusionLock(u.of(), values); err != nil {
 		return err
 	}
-	own, err := w.entry(i, version{row: row})
+	own, err := w.entry(i, row)
 	if err != nil {
 		return err
 	}
@@ -58,15 +58,18 @@ func (q *constraintQueue) exclude(w *writer, i int, old, row types.Row) error {
 }
 
 // newlyExcluding is like excluding, but also returns nil if index i needs no check for the change from old to row. old may be nil.
-func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error) {
+func (w *writer) newlyExcluding(i int, old types.Row, row version) ([]types.Datum, error) {
 	x := &w.t.Indexes[i]
+	if x.KeepsValues && w.unaffected(i, old, row.row) {
+		return nil, nil
+	}
 	values, err := w.excluding(i, row)
 	// A check finds its row by the primary key, so a row that gets another key needs a new check.
-	if values == nil || old == nil || w.changesPrimaryKey(old, row) || x.KeepsValues && !w.unaffected(i, old, row) ||
+	if values == nil || old == nil || w.changesPrimaryKey(old, row.row) || x.KeepsValues ||
 		slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
 		return values, err
 	}
-	was, err := w.excluding(i, old)
+	was, err := w.excluding(i, version{row: old})
 	if err != nil || slices.EqualFunc(was, values, types.Equal) {
 		return nil, err
 	}
@@ -74,8 +77,8 @@ func (w *writer) newlyExcluding(i int, old, row types.Row) ([]types.Datum, error
 }
 
 // excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
-func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
-	values, err := w.indexedValues(i, version{row: row}, nil)
+func (w *writer) excluding(i int, row version) ([]types.Datum, error) {
+	values, err := w.indexedValues(i, row, nil)
 	if err == nil {
 		err = w.t.Indexes[i].CheckPeriod(w.t, values)
 	}
@@ -87,11 +90,7 @@ func (w *writer) excluding(i int, row types.Row) ([]types.Datum, error) {
 
 // excluded verifies that no row conflicts with the row of a check, if that row still exists.
 func (q *constraintQueue) excluded(u uniqueCheck) error {
-	w := q.r.writer(u.w)
-	values, err := w.excluding(u.index, u.row)
-	if err != nil {
-		return err
-	}
+	w, values := q.r.writer(u.w), u.values
 	c, err := w.findConflict(u.index, u.key, func(s conflictSearch) (*clash, error) {
 		if _, there, err := q.r.WithWrites().Get(q.r.Ctx, u.subject, txn.Locking{}); err != nil {
 			return nil, err
@@ -196,7 +195,7 @@ func (q *constraintQueue) searchSuccessor(s conflictSearch, entry []byte, values
 	var c *clash
 	queued := func(key []byte) bool { return q.queuedFor(key) > 0 }
 	err = s.eachRow(spans[at], queued, func(next indexedRow) (more bool, err error) {
-		if values, err = s.w.keyValues(s.index, next.row, nil); err == nil {
+		if values, err = s.valuesOf(next); values != nil && err == nil {
 			c, err = q.searchAround(s, next, values)
 		}
 		return false, err
@@ -212,6 +211,18 @@ type conflictSearch struct {
 }
 
 func (s conflictSearch) of() *catalog.Index { return &s.w.t.Indexes[s.index] }
+
+// valuesOf returns the values of a row that eachRow has found.
+func (s conflictSearch) valuesOf(r indexedRow) ([]types.Datum, error) {
+	if !s.of().KeepsValues {
+		return s.w.keyValues(s.index, r.row, nil)
+	}
+	v, err := s.w.storedVersion(s.t, s.index, r.row, r.key)
+	if err != nil {
+		return nil, err
+	}
+	return s.w.indexedValues(s.index, v, nil)
+}
 
 // atOneTime repeats a search until all its reads have had one timestamp, so that the entries match the rows. An uncertain read moves
 // the timestamp.
@@ -306,9 +317,9 @@ func (s conflictSearch) conflictIn(spans []rowenc.ExclusionSpan, values []types.
 	for _, span := range spans {
 		var found *clash
 		err := s.eachRow(span, ignored, func(other indexedRow) (more bool, err error) {
-			theirs, err := s.w.keyValues(s.index, other.row, nil)
-			if err != nil {
-				return false, err
+			theirs, err := s.valuesOf(other)
+			if theirs == nil || err != nil {
+				return true, err
 			}
 			conflicts, err := s.w.plan.Exclusions[s.index].Conflict(s.w.r.Eval, values, theirs)
 			if conflicts {

@@ -142,12 +142,13 @@ func (q *constraintQueue) queueAncestorActions(c *change) (err error) {
 }
 
 // checkNew checks the exclusion constraints for a written row, and queues its other checks. old is the row that it replaces, or nil.
-func (q *constraintQueue) checkNew(w *writer, old, row types.Row) error {
+func (q *constraintQueue) checkNew(w *writer, old types.Row, now version) error {
+	row := now.row
 	if w.excludes || w.deferrable {
-		if err := q.checkIndexes(w, old, row, true); err != nil {
+		if err := q.checkIndexes(w, old, now, true); err != nil {
 			return err
 		}
-		if err := q.checkIndexes(w, old, row, false); err != nil {
+		if err := q.checkIndexes(w, old, now, false); err != nil {
 			return err
 		}
 	}

@@ -33,9 +33,9 @@ func (w *writer) isFollowed() (bool, error) {
 }
 
 // replace is like writer.replace, and also records the change.
-func (t *target) replace(was version, stored types.Row, oldKey []byte, row types.Row) error {
-	w, old := t.w, was.row
-	if err := w.replace(was, stored, oldKey, row); err != nil {
+func (t *target) replace(was version, stored types.Row, oldKey []byte, now version) error {
+	w, old, row := t.w, was.row, now.row
+	if err := w.replace(was, stored, oldKey, now); err != nil {
 		return err
 	}
 	if ok, err := w.isFollowed(); !ok {

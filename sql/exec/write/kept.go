@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
+	"github.com/spanlite/spanlite/sql/exec/run"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
 )
@@ -16,9 +17,15 @@ import (
 // version is the old or the new row of a change. The zero value stands for no row.
 type version struct {
 	row types.Row
-	// kept has the values of the row in each index that keeps them, by position in Table.Indexes. An element is nil if the row has no
-	// entries there. If kept itself is nil, the values are computed, which only a new row permits.
-	kept [][]types.Datum
+	// kept has an element for each of Table.Indexes, or is nil. Only those of indexes that keep values are used.
+	kept []keptValues
+}
+
+// keptValues are the values of a row in an index, or nil if it has no entries there. Those of an old row are always known. Those of a new row
+// are computed only once, because a function could give another result for the write than for the check of the key.
+type keptValues struct {
+	values []types.Datum
+	known  bool
 }
 
 // keepsValues reports whether writers must maintain kept values in an index.
@@ -30,6 +37,43 @@ func (c *change) before() version {
 		return version{c.old, c.from.w.noneKept}
 	}
 	return version{c.old, c.kept}
+}
+
+// after returns the new row.
+func (c *change) after() version {
+	if c.computed == nil && c.to != nil && c.to.w.noneKept != nil {
+		c.computed = make([]keptValues, len(c.to.w.noneKept))
+	}
+	return version{c.row, c.computed}
+}
+
+// keptValues is indexedValues for an index that keeps values.
+func (w *writer) keptValues(i int, v version) ([]types.Datum, error) {
+	k := &v.kept[i]
+	if !k.known {
+		values, err := w.indexedValues(i, version{row: v.row}, nil)
+		if err != nil {
+			return nil, err
+		}
+		*k = keptValues{types.CloneRow(values), true}
+	}
+	for j := range k.values {
+		if c := &w.t.Indexes[i].Columns[j]; c.Expr == nil {
+			k.values[j] = v.row[w.t.MustOrdinal(c.Num)]
+		}
+	}
+	return k.values, nil
+}
+
+// storedVersion returns a row that t sees, with its kept values in index i.
+func (w *writer) storedVersion(t run.Txn, i int, row types.Row, rowKey []byte) (version, error) {
+	x := &w.t.Indexes[i]
+	v := version{row, slices.Clone(w.noneKept)}
+	kept, ok, err := t.Get(w.r.Ctx, w.codec.KeptKey(x, rowKey), txn.Locking{})
+	if ok && err == nil {
+		v.kept[i].values, err = rowenc.DecodeKept(x, kept)
+	}
+	return v, err
 }
 
 // needsKept reports whether the change affects an index whose kept values have not been read.
@@ -46,17 +90,12 @@ func (c *change) needsKept() bool {
 	return false
 }
 
-// readKept reads the kept values of the old rows in one round.
+// readKept reads the kept values of the old rows in one round, or in two while an index is being built.
 //
 // Only a writer of the row or a build of the index writes them, and the statement has locked the row. So the newest values belong to the old
 // row. While the index is being built, readKept also locks the keys. The build could otherwise add entries that this writer does not remove.
 func (r *State) readKept(changes ...*change) error {
-	type owner struct {
-		c     *change
-		index int
-	}
-	var ks [][]byte
-	var owners []owner
+	var complete, incomplete keptReads
 	for _, c := range changes {
 		w := c.from.w
 		if w.noneKept == nil || c.kept != nil {
@@ -64,23 +103,39 @@ func (r *State) readKept(changes ...*change) error {
 		}
 		c.kept = slices.Clone(w.noneKept)
 		for i := range w.t.Indexes {
-			if x := &w.t.Indexes[i]; keepsValues(x) {
-				ks, owners = append(ks, w.codec.KeptKey(x, c.key)), append(owners, owner{c, i})
+			switch x := &w.t.Indexes[i]; {
+			case !keepsValues(x):
+			case x.State.Readable():
+				complete.add(w.codec.KeptKey(x, c.key), x, &c.kept[i])
+			default:
+				incomplete.add(w.codec.KeptKey(x, c.key), x, &c.kept[i])
 			}
 		}
 	}
-	if ks == nil {
+	if err := complete.run(r, txn.Locking{}); err != nil {
+		return err
+	}
+	return incomplete.run(r, txn.ForUpdate)
+}
+
+// keptReads lists the keys of kept values, with the index and the destination of each.
+type keptReads struct {
+	keys    [][]byte
+	indexes []*catalog.Index
+	into    []*keptValues
+}
+
+func (k *keptReads) add(key []byte, x *catalog.Index, into *keptValues) {
+	k.keys, k.indexes, k.into = append(k.keys, key), append(k.indexes, x), append(k.into, into)
+}
+
+func (k *keptReads) run(r *State, lock txn.Locking) error {
+	if k.keys == nil {
 		return nil
 	}
-	lock := func(n int) txn.Locking {
-		if o := owners[n]; !o.c.from.w.t.Indexes[o.index].State.Readable() {
-			return txn.ForUpdate
-		}
-		return txn.Locking{}
-	}
-	return r.WithWrites().AtNewest().GetEach(r.Ctx, ks, lock, nil, func(n int, kept []byte, _ hlc.Timestamp) (err error) {
-		if c, i := owners[n].c, owners[n].index; kept != nil {
-			c.kept[i], err = rowenc.DecodeKept(&c.from.w.t.Indexes[i], kept)
+	return r.WithWrites().AtNewest().GetMany(r.Ctx, k.keys, lock, func(i int, kept []byte, _ hlc.Timestamp) (err error) {
+		if kept != nil {
+			k.into[i].values, err = rowenc.DecodeKept(k.indexes[i], kept)
 		}
 		return err
 	})
@@ -98,8 +153,8 @@ func (r *State) readKeptOfBatch(changes []change) error {
 		return err
 	}
 	for _, c := range needy {
-		for i, values := range c.kept {
-			if values == nil || len(c.newKeys) == 0 || c.moves() || !c.from.w.t.Indexes[i].Unique {
+		for i, kept := range c.kept {
+			if kept.values == nil || len(c.newKeys) == 0 || c.moves() || !c.from.w.t.Indexes[i].Unique {
 				continue
 			}
 			own, err := c.from.w.entry(i, c.before())
@@ -112,23 +167,21 @@ func (r *State) readKeptOfBatch(changes []change) error {
 	return nil
 }
 
-// updateKept replaces the kept values of old in index i by those of row, whose key is w.key. It returns row with these values, so that
-// its entries agree with them even if a function gives another result in each call.
-func (w *writer) updateKept(i int, old version, oldKey []byte, row types.Row) (now version, err error) {
+// updateKept replaces the kept values of old in index i by those of row, whose key is w.key.
+func (w *writer) updateKept(i int, old version, oldKey []byte, row version) error {
 	x := &w.t.Indexes[i]
-	now = version{row, slices.Clone(w.noneKept)}
-	if x.State.WritesInserts() {
-		if now.kept[i], err = w.indexedValues(i, version{row: row}, nil); err != nil {
-			return now, err
-		}
+	if !x.State.WritesInserts() {
+		row = version{}
 	}
-	stays := old.row != nil && now.kept[i] != nil && bytes.Equal(oldKey, w.key)
+	values, err := w.indexedValues(i, row, nil)
+	had := old.row != nil && old.kept[i].values != nil
+	stays := old.row != nil && values != nil && bytes.Equal(oldKey, w.key)
 	// During a build, the deletion is necessary even if there are no values (see "Why no entry is left over" in indexjob.go).
-	if old.row != nil && !stays && (old.kept[i] != nil || !x.State.Readable()) {
+	if err == nil && old.row != nil && !stays && (had || !x.State.Readable()) {
 		err = w.removeEntry(w.codec.KeptKey(x, oldKey))
 	}
-	if now.kept[i] != nil && err == nil {
-		err = w.send(txn.Write{Key: w.codec.KeptKey(x, w.key), Value: rowenc.EncodeKept(x, now.kept[i]), Blind: !stays || old.kept[i] == nil})
+	if err == nil && values != nil {
+		err = w.send(txn.Write{Key: w.codec.KeptKey(x, w.key), Value: rowenc.EncodeKept(x, values), Blind: !stays || !had})
 	}
-	return now, err
+	return err
 }

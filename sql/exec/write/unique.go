@@ -67,7 +67,7 @@ func (p *pipeline) findNewKeys(c *change) error {
 	if p.r.keyCheck != checkFirst {
 		return nil
 	}
-	all, err := c.to.w.uniqueKeys(p.keys, version{row: c.row}, c.replaced())
+	all, err := c.to.w.uniqueKeys(p.keys, c.after(), c.replaced())
 	if err == nil {
 		c.newKeys, p.keys = all[len(p.keys):], all
 	}
@@ -82,7 +82,7 @@ func (c *change) oldKeys() ([]uniqueKey, error) {
 	case c.moves():
 		return c.from.w.uniqueKeys(nil, c.before(), version{})
 	}
-	return c.from.w.uniqueKeys(nil, c.before(), version{row: c.row})
+	return c.from.w.uniqueKeys(nil, c.before(), c.after())
 }
 
 // needsKeyLock reports whether an update must strengthen its lock. Other transactions could otherwise still add references to the old keys.
@@ -235,7 +235,7 @@ func (c *change) stillAbsent() error {
 	if s.ForeignWrites() == c.checkedAt || s.keyCheck == checkByClaim {
 		return nil
 	}
-	unique, err := w.uniqueKeys(nil, version{row: row}, c.replaced())
+	unique, err := w.uniqueKeys(nil, c.after(), c.replaced())
 	if unique == nil || err != nil {
 		return err
 	}

@@ -267,7 +267,7 @@ func (o *upserter) tryUpsert(to upsertTarget, u *change) error {
 	}
 	if c.DoUpdate {
 		o.touch(to, row)
-	} else if excluded, err := to.excluded(row); err != nil {
+	} else if excluded, err := to.excluded(u.after()); err != nil {
 		return err
 	} else if excluded {
 		return errSkipped
@@ -342,7 +342,7 @@ func (o *upserter) rowOfEntry(to upsertTarget, key []byte) ([]byte, bool, error)
 }
 
 // excluded reports whether ON CONFLICT DO NOTHING must skip a row because of an exclusion constraint.
-func (to upsertTarget) excluded(row types.Row) (bool, error) {
+func (to upsertTarget) excluded(row version) (bool, error) {
 	for i := range to.w.t.Indexes {
 		x := &to.w.t.Indexes[i]
 		if !x.Excludes() || !to.isArbiter(x) || !x.State.WritesInserts() {

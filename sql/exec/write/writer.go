@@ -30,7 +30,7 @@ type writer struct {
 	// primary key.
 	indexOrds [][]int
 	// noneKept is version.kept for a row without entries. It is nil if no index keeps values.
-	noneKept [][]types.Datum
+	noneKept []keptValues
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
 	// pinned has the functions that triggerReads has chosen in this execution, by trigger.
@@ -111,7 +111,7 @@ func (w *writer) dependencies() {
 		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
 		w.excludes = w.excludes || x.Excludes()
 		if keepsValues(x) && w.noneKept == nil {
-			w.noneKept = make([][]types.Datum, len(w.t.Indexes))
+			w.noneKept = slices.Repeat([]keptValues{{known: true}}, len(w.t.Indexes))
 		}
 		var ords []int
 		for ord, c := range w.t.Live {
@@ -215,13 +215,8 @@ func (w *writer) indexedValues(i int, v version, buf []types.Datum) ([]types.Dat
 	if v.row == nil {
 		return nil, nil
 	}
-	if x := &w.t.Indexes[i]; v.kept != nil && x.KeepsValues {
-		for j := range v.kept[i] {
-			if k := &x.Columns[j]; k.Expr == nil {
-				v.kept[i][j] = v.row[w.t.MustOrdinal(k.Num)]
-			}
-		}
-		return v.kept[i], nil
+	if v.kept != nil && w.t.Indexes[i].KeepsValues {
+		return w.keptValues(i, v)
 	}
 	if ok, err := w.entryWanted(i, v.row); !ok || err != nil {
 		return nil, err
@@ -258,10 +253,10 @@ func (w *writer) assignRowID(row types.Row) error {
 	return err
 }
 
-// replace replaces the stored row was by row, with their index entries. Either may be missing. The caller
-// has checked the new keys, unless they are checked late. stored is as in change. Afterwards, w.key is the key of row.
-func (w *writer) replace(was version, stored types.Row, oldKey []byte, row types.Row) error {
-	old := was.row
+// replace replaces the stored row was by now, with their index entries. Either may be missing. The caller
+// has checked the new keys, unless they are checked late. stored is as in change. Afterwards, w.key is the key of now.
+func (w *writer) replace(was version, stored types.Row, oldKey []byte, now version) error {
+	old, row := was.row, now.row
 	if old == nil {
 		stored = nil
 	} else if err := w.ownRow(oldKey); err != nil {
@@ -290,17 +285,17 @@ func (w *writer) replace(was version, stored types.Row, oldKey []byte, row types
 	}
 	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
 		if !w.unaffected(i, old, row) && (old != nil || w.t.Indexes[i].State.WritesInserts()) {
-			err = w.updateIndex(i, was, oldKey, row)
+			err = w.updateIndex(i, was, oldKey, now)
 		}
 	}
 	return err
 }
 
 // updateIndex is the part of replace for index i.
-func (w *writer) updateIndex(i int, old version, oldKey []byte, row types.Row) (err error) {
-	x, now := &w.t.Indexes[i], version{row: row}
+func (w *writer) updateIndex(i int, old version, oldKey []byte, now version) error {
+	x := &w.t.Indexes[i]
 	if keepsValues(x) {
-		if now, err = w.updateKept(i, old, oldKey, row); err != nil {
+		if err := w.updateKept(i, old, oldKey, now); err != nil {
 			return err
 		}
 	}

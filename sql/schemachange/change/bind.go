@@ -281,18 +281,26 @@ func (x *Txn) RowExpr(t *catalog.Table, bound expr.Expr, stored string, uses []c
 	}
 	slices.Sort(columns)
 	return &catalog.Expr{
-		SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses), UsesOutputSettings: usesOutputSettings(bound),
+		SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses), MayVary: mayVary(bound),
 	}
 }
 
-// usesOutputSettings reports whether e converts a value to a text whose form a setting determines.
-func usesOutputSettings(e expr.Expr) (found bool) {
-	varies := func(t *types.T) bool {
-		return t.Family == types.FamFloat || t.Basic().OID == types.OIDBytea || t.Category == types.CatGeometric
+// mayVary returns catalog.Expr.MayVary. Many immutable functions can print their arguments, and extra_float_digits, for example, then changes the
+// result. So mayVary looks only at types: it is true if a value whose text can vary is the input of something that can hold a text. It is also
+// true if a row names an object, as in to_tsvector(config, body).
+func mayVary(e expr.Expr) (found bool) {
+	holdsText := func(t *types.T) bool {
+		return t.Category == types.CatString || t.Category == types.CatUser && t.OID != types.OIDBytea || t.OID == types.OIDCstring
+	}
+	textVaries := func(t *types.T) bool {
+		return t.Family == types.FamFloat || t.OID == types.OIDBytea || t.OID == types.OIDMoney || t.IsEnum() ||
+			slices.Contains([]byte{types.CatGeometric, types.CatDateTime, types.CatTimespan}, t.Category)
 	}
 	expr.Walk(e, func(e expr.Expr) bool {
-		c, isCast := e.(*expr.Cast)
-		found = found || isCast && c.T.Category == types.CatString && c.Arg.Type().ContainsFunc(varies)
+		for _, arg := range e.Children() {
+			_, isConst := arg.(*expr.Const)
+			found = found || e.Type().ContainsFunc(holdsText) && arg.Type().ContainsFunc(textVaries) || !isConst && arg.Type().IsReg()
+		}
 		return !found
 	})
 	return found

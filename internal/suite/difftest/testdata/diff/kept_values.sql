@@ -100,3 +100,50 @@ set bytea_output = escape;
 delete from measured;
 reset all;
 insert into measured values (1.0 / 3, 'a');
+
+-- So do many other results that are or have a text.
+create table printed (f float8, b bytea, at timestamptz);
+-- @each key = f || ':' | array[f]::text[] | textin(float8out(f)) | json_array(f)::text | b || ':'::text | array[b]::text[] | json_value('1', '$x' passing at as x returning text)
+create unique index on printed (({key}));
+set timezone = 'UTC';
+insert into printed values (1.25, 'a', '2020-01-01');
+set extra_float_digits = -14;
+set bytea_output = escape;
+set timezone = 'Asia/Tokyo';
+delete from printed;
+reset all;
+set timezone = 'UTC';
+insert into printed values (1.25, 'a', '2020-01-01');
+create type mood as enum ('sad');
+create table moods (m mood, s text, price money);
+-- @each key = m::text | s::mood | price::text
+create index on moods (({key}));
+
+-- A row can name an object that is dropped later.
+create table documents (config regconfig, body text);
+create index on documents using gin (to_tsvector(config, body));
+create text search configuration passing (copy = simple);
+insert into documents values ('passing', 'hello');
+drop text search configuration passing;
+delete from documents;
+
+-- An exclusion constraint calls its functions neither for a row that keeps its values, nor for the neighbours of a new row.
+create function slot(n int) returns int4range immutable language plpgsql as $$
+  begin assert n::text = current_setting('kept.visible'); return int4range(n, n + 2); end$$;
+create table booked (n int, note text, exclude using gist (slot(n) with &&) deferrable initially deferred);
+-- @each n = 1 | 9 | 5
+do $$ begin set kept.visible = {n}; insert into booked values ({n}); end $$;
+set kept.visible = 0;
+update booked set note = 'x';
+delete from booked;
+
+-- The key that is checked is the key that is written.
+create sequence calls;
+create function fickle(s text) returns text immutable language plpgsql as $$
+  begin return case when s = 'new' and nextval('calls') > 1 then 'victim' else s end; end$$;
+create table named (id int primary key, s text);
+create unique index on named (fickle(s));
+insert into named values (1, 'victim'), (2, 'other');
+update named set s = 'new' where id = 2;
+set enable_seqscan = off;
+select id from named where fickle(s) = 'victim';

@@ -517,6 +517,14 @@ create view trap.peeking as select trap.peek(), * from trap.peek_rows();
 -- @each try = select trap.wrapped() | select * from trap.wrapped_rows() | refresh materialized view trap.peeked | refresh materialized view trap.peeked_rows | table trap.peeking
 do $$ begin execute '{try}'; exception when others then raise notice '%', sqlerrm; end $$;
 reset role;
+-- The caller of a SECURITY DEFINER function does not choose the path of its index builds.
+create table defined as select 'A'::text as s;
+create function build() returns void security definer language sql as $$create index on public.defined (public.lowered(s))$$;
+set role ra_intruder;
+set search_path = trap, pg_catalog, public;
+select build();
+reset search_path;
+reset role;
 drop table victim;
 drop owned by ra_intruder cascade;
 drop role ra_intruder;
