@@ -145,5 +145,5 @@ create table named (id int primary key, s text);
 create unique index on named (fickle(s));
 insert into named values (1, 'victim'), (2, 'other');
 update named set s = 'new' where id = 2;
-set enable_seqscan = off;
-select id from named where fickle(s) = 'victim';
+delete from named where id = 2;
+insert into named values (3, 'victim');
