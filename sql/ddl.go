@@ -417,8 +417,8 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 	})
 }
 
-// Maintain is for change.Session. The search path stays only if a client with the owner's rights has chosen it. In a SECURITY DEFINER
-// function, the caller may have.
+// Maintain is for change.Session. The search path stays only if a client with the owner's rights has chosen it. In a frame with FixedRole,
+// such as a SECURITY DEFINER function, another role may have chosen the path.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	s, settings := d.state, change.MaintenanceSettings
 	switch {

@@ -208,7 +208,7 @@ func (b *block) finishUserCode() error {
 			return nil
 		}
 		if err := b.portals.hold(cursors); err != nil {
-			return err
+			return b.blameLostLock(err)
 		}
 	}
 }

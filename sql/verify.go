@@ -22,6 +22,8 @@ type Verdict struct {
 	Tables int
 	// Problems has a line for each constraint or index that is violated or could not be verified.
 	Problems []string
+	// Skipped has a line for each one whose functions use a name that session.State.PrivatePath does not find. This shows no damage.
+	Skipped []string
 }
 
 // Verify compares the rows of all tables with their constraints, partition bounds and indexes. It reads each database at one
@@ -41,9 +43,6 @@ func (srv *Server) Verify(ctx context.Context) (v Verdict, err error) {
 	slices.Sort(v.Problems)
 	return v, nil
 }
-
-// undefinedNames are the errors of a function whose body has a name that session.State.PrivatePath does not find. They show no damage.
-var undefinedNames = []sqlstate.Code{sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject}
 
 func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) error {
 	s, err := srv.maintenanceSession(ctx, name)
@@ -65,15 +64,16 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 				return err
 			}
 			e := sqlstate.From(problem)
-			if slices.Contains(undefinedNames, e.Code) {
-				srv.cfg.Logger.Warn("the check skips a function that needs another search path", "database", name, "table", t.Name, "error", e.Message)
-				continue
-			}
 			line := fmt.Sprintf("database %q, table %q.%q: %s", name, coll.SchemaName(t.Schema), t.Name, e.Message)
 			if e.Detail != "" {
 				line += ". " + e.Detail
 			}
-			v.Problems = append(v.Problems, line)
+			switch e.Code {
+			case sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject:
+				v.Skipped = append(v.Skipped, line)
+			default:
+				v.Problems = append(v.Problems, line)
+			}
 		}
 		v.Tables++
 	}

@@ -65,7 +65,8 @@ var ErrContended = errors.New("txn: the keys cannot be locked at once")
 // request itself needs about as much memory for each key.
 const shareBytesMin = 1 << 10
 
-// ReadKeys reads keys in one round trip. Without opt.Try, all reads must have the same lock. A locking read first takes the lock, even if
+// ReadKeys reads keys in one round trip. Either all reads lock or none does. Without opt.Try, their locks may differ only in strength.
+// A locking read first takes the lock, even if
 // the key does not exist. Then it returns the newest value, and moves the snapshot forward to that value if the isolation level permits
 // this.
 //

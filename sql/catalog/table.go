@@ -344,7 +344,7 @@ func (x *Index) MustKeepValues(objects Objects) bool {
 			switch d := objects.ByID(dep.ID).(type) {
 			case *Collation, *Extension:
 			case *Type:
-				if len(d.Labels) == 0 { // only an enum has neither constraints nor parts that can have some
+				if len(d.Labels) == 0 { // only an enum cannot contain a domain with constraints
 					return true
 				}
 			default:

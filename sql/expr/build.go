@@ -137,8 +137,8 @@ func (r *Registry) equality(s *types.Settings, construct string, a, b Expr) (*Ca
 
 // NewIsDistinct returns a IS [NOT] DISTINCT FROM b.
 func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, error) {
-	ra, oka := writtenRow(a)
-	rb, okb := writtenRow(b)
+	ra, oka := rowIgnoringCast(a)
+	rb, okb := rowIgnoringCast(b)
 	if oka && okb {
 		if len(ra.Fields) != len(rb.Fields) {
 			return nil, errRowSizes()
@@ -166,12 +166,12 @@ func (r *Registry) NewIsDistinct(s *types.Settings, a, b Expr, not bool) (Expr, 
 // ConstructedRow returns e if it is ROW(...). Such rows are compared field by field, and comparing a NULL field gives NULL. Any other row
 // is compared as one value, in which NULL fields are equal: that of a named type, of a subquery, or inside of ROW(...).
 func ConstructedRow(e Expr) (*RowExpr, bool) {
-	row, ok := writtenRow(e)
+	row, ok := rowIgnoringCast(e)
 	return row, ok && row.T.OID == types.OIDRecord && !row.Cast
 }
 
-// writtenRow is like ConstructedRow, but also accepts ROW(...) under a cast. PostgreSQL ignores such a cast in IN and IS DISTINCT FROM.
-func writtenRow(e Expr) (*RowExpr, bool) {
+// rowIgnoringCast is like ConstructedRow, but also accepts ROW(...) under a cast. PostgreSQL ignores such a cast in IN and IS DISTINCT FROM.
+func rowIgnoringCast(e Expr) (*RowExpr, bool) {
 	row, ok := e.(*RowExpr)
 	return row, ok && !row.WholeRow
 }
@@ -314,11 +314,11 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 		}
 	}
 	parts := make([]Expr, len(list))
-	left, isRow := writtenRow(arg)
+	left, isRow := rowIgnoringCast(arg)
 	asArray := isRow && formsArray(arg.Type(), list)
 	for i, item := range list {
 		var err error
-		if right, ok := writtenRow(item); isRow && ok && !(asArray && IsRowIndependent(item)) {
+		if right, ok := rowIgnoringCast(item); isRow && ok && !(asArray && IsRowIndependent(item)) {
 			parts[i], err = r.compareFields(s, op, left, right)
 		} else {
 			parts[i], err = r.Operator(s, op, arg, item)

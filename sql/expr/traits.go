@@ -212,7 +212,7 @@ func printsWithCatalog(t *types.T) bool {
 // constrained reports whether the making of a value of type t tests the constraints of a domain.
 func constrained(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) }
 
-// castIsStable reports whether a cast depends on session settings. This is so for casts between text and types for times, money, enums or
+// castIsStable reports whether a cast depends on settings or on the catalog. This is so for casts between text and types for times, money, enums or
 // object names, and for casts between types with and without a time zone.
 func castIsStable(from, to *types.T) bool {
 	switch {
@@ -224,7 +224,7 @@ func castIsStable(from, to *types.T) bool {
 		return true
 	case isText(from) && to.ContainsFunc(isTime), isText(to) && from.ContainsFunc(isTime):
 		return true
-	case from.Category == types.CatString && to.ContainsFunc(hasVariableText), to.Category == types.CatString && from.ContainsFunc(hasVariableText):
+	case from.Category == types.CatString && to.ContainsFunc(isEnumOrMoney), to.Category == types.CatString && from.ContainsFunc(isEnumOrMoney):
 		return true
 	case !isTime(from) && !isTime(to) || from.OID == to.OID:
 		return false
@@ -238,8 +238,8 @@ func isExtensionValue(t *types.T) bool { return types.OfExtension(t) != "" && !i
 
 func isText(t *types.T) bool { return t.Category == types.CatString || t.OID == types.OIDUnknown }
 
-// hasVariableText reports whether the text of a value can change, with ALTER TYPE ... RENAME VALUE or with a locale.
-func hasVariableText(t *types.T) bool { return t.IsEnum() || t.OID == types.OIDMoney }
+// isEnumOrMoney reports whether the text of a value can change with ALTER TYPE ... RENAME VALUE or with a locale.
+func isEnumOrMoney(t *types.T) bool { return t.IsEnum() || t.OID == types.OIDMoney }
 
 func isTime(t *types.T) bool {
 	switch t.OID {

@@ -149,8 +149,8 @@ func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
 }
 
-// PrivatePath returns the default search path of owner without the schemas in which a role that lacks the rights of owner can create objects. Such a role
-// could overload a name in the code of owner.
+// PrivatePath returns a search path for the code of owner. It has pg_catalog, the owner's schema and public. It omits a schema in which other
+// roles can create objects, because they could overload a name.
 func (s *State) PrivatePath(owner catalog.ID) (string, error) {
 	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
 	trusted := func(role catalog.ID) bool {

@@ -12,7 +12,7 @@
 //
 // An inverted index has one column, whose bytes come from package inverted. It can have any number of entries for a row.
 // GiST and SP-GiST indexes of ranges have a few side entries for each row, which form interval trees (rangetree.go).
-// An index that calls user-defined code also stores its values under the primary key of each row (kept.go).
+// An index whose expressions may not be repeatable also stores its values under the primary key of each row (kept.go).
 //
 // # Row values
 //

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/keys"
-	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/kv/longbytes"
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -16,7 +16,7 @@ import (
 // lower in the search path. Her function would see a hidden value, choose the entry to remove, and run as Bob during ON DELETE CASCADE. An
 // honest writer in another time zone could likewise miss the entry. PostgreSQL never calls these functions for an old row.
 //
-// So such an index (catalog.Index.KeepsValues) stores the results of its expressions under the primary key of each row that it contains:
+// So an index whose results could change (catalog.Index.MustKeepValues) stores the results of its expressions under the primary key of each row that it contains:
 //
 //	index prefix | keptMarker | primary key
 //

@@ -506,6 +506,8 @@ func FuzzRow(f *testing.F) {
 		for i := range table.Indexes {
 			x := &table.Indexes[i]
 			_, _ = c.RowKeyOfEntry(nil, x, key, value)
+			computed := catalog.IndexColumn{Expr: new(catalog.Expr), Type: table.Columns[i%len(table.Columns)].Type}
+			_, _ = DecodeKept(&catalog.Index{Columns: []catalog.IndexColumn{computed, computed}}, value)
 			for ord := range table.Columns {
 				if c.Holds(x, ord) {
 					_, _ = c.NewDecoder(x, []int{ord}).Datum(0, key, value)

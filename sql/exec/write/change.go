@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/stats"
 	"github.com/spanlite/spanlite/sql/exec/run"
@@ -35,8 +36,8 @@ type change struct {
 	via *catalog.Table
 	// oldXmin is the system column xmin of the old row, if a trigger reads it.
 	oldXmin uint32
-	// kept is version.kept for old. It is nil until readKept has run. computed is the same for row (change.after).
-	kept, computed []keptValues
+	// oldKept is rowImage.kept for old. It is nil until readKept has run. newKept is the same for row (change.after).
+	oldKept, newKept []keptValues
 	// newKeys are the unique keys that the row takes. checkedAt is the result of State.ForeignWrites when they were read.
 	newKeys   []uniqueKey
 	checkedAt int
@@ -64,9 +65,9 @@ func (c *change) event() catalog.TriggerType {
 func (c *change) moves() bool { return c.from != nil && c.to != nil && c.from != c.to }
 
 // replaced returns the stored row that the new row replaces in its own table, if there is one.
-func (c *change) replaced() version {
+func (c *change) replaced() rowImage {
 	if c.moves() || c.vacated {
-		return version{}
+		return rowImage{}
 	}
 	return c.before()
 }
@@ -114,8 +115,9 @@ func (r *State) viewTarget(n *plan.TableWrite, oldAt []int, set []plan.Computed)
 
 // writeRows writes the rows, their index entries and the journal.
 func (c *change) writeRows() error {
+	invariant.Check(!c.needsKept(), "a change must read its kept values before it is written")
 	if c.from != nil && c.from != c.to && !c.vacated {
-		if err := c.from.replace(c.before(), c.stored, c.key, version{}); err != nil {
+		if err := c.from.replace(c.before(), c.stored, c.key, rowImage{}); err != nil {
 			return err
 		}
 	}

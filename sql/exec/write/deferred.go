@@ -216,7 +216,7 @@ rows:
 
 // checkIndexes checks the exclusion constraints and the deferrable unique constraints for a written row, or queues the checks. It
 // covers either the primary key or all others. If old is not nil, the row has replaced it.
-func (q *constraintQueue) checkIndexes(w *writer, old types.Row, row version, primary bool) (err error) {
+func (q *constraintQueue) checkIndexes(w *writer, old types.Row, row rowImage, primary bool) (err error) {
 	for i := 0; i < len(w.t.Indexes) && err == nil; i++ {
 		switch x := &w.t.Indexes[i]; {
 		case (x.Constraint == 'p') != primary || !x.State.WritesInserts() || x.Deferrable && w.triggersOff():
@@ -255,7 +255,7 @@ func (q *constraintQueue) repetitionMatters(x *catalog.Index) bool {
 // the constraint.
 func (w *writer) constraintKey(i int, row types.Row) ([]byte, error) {
 	x := &w.t.Indexes[i]
-	values, err := w.indexedValues(i, version{row: row}, nil)
+	values, err := w.indexedValues(i, rowImage{row: row}, nil)
 	if values == nil || err != nil || !x.NullsNotDistinct && slices.ContainsFunc(values, types.Datum.IsNull) {
 		return nil, err
 	}

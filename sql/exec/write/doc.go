@@ -28,7 +28,7 @@
 // Otherwise, changes wait in a queue, so that one round locks and reads their unique keys. Most inserts leave even this to the
 // transaction (newkeys.go). The checks of foreign keys form batches (fkcheck.go). ON CONFLICT and the actions of foreign keys lock their
 // keys in advance (prefetch.go, fkahead.go), without waiting for a row. So they wait in the same order as in PostgreSQL. New rows
-// also share the search for their exclusion constraints (exclusionbatch.go), and old rows the read of their indexed values (kept.go).
+// also share the search for their exclusion constraints (exclusionbatch.go). Old rows share one read of their kept values (kept.go).
 //
 // # Not done here
 //

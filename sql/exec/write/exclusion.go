@@ -34,7 +34,7 @@ import (
 
 // exclude checks the exclusion constraint of index i for a row that has been written, or queues the check. If old is not nil, the row
 // has replaced it.
-func (q *constraintQueue) exclude(w *writer, i int, old types.Row, row version) error {
+func (q *constraintQueue) exclude(w *writer, i int, old types.Row, row rowImage) error {
 	if q.exclusionsProven && !w.t.Indexes[i].Deferrable {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (q *constraintQueue) exclude(w *writer, i int, old types.Row, row version) 
 }
 
 // newlyExcluding is like excluding, but also returns nil if index i needs no check for the change from old to row. old may be nil.
-func (w *writer) newlyExcluding(i int, old types.Row, row version) ([]types.Datum, error) {
+func (w *writer) newlyExcluding(i int, old types.Row, row rowImage) ([]types.Datum, error) {
 	x := &w.t.Indexes[i]
 	if x.KeepsValues && w.unaffected(i, old, row.row) {
 		return nil, nil
@@ -69,7 +69,7 @@ func (w *writer) newlyExcluding(i int, old types.Row, row version) ([]types.Datu
 		slices.ContainsFunc(x.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 }) {
 		return values, err
 	}
-	was, err := w.excluding(i, version{row: old})
+	was, err := w.excluding(i, rowImage{row: old})
 	if err != nil || slices.EqualFunc(was, values, types.Equal) {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func (w *writer) newlyExcluding(i int, old types.Row, row version) ([]types.Datu
 }
 
 // excluding returns the values of a row that an exclusion constraint compares, or nil if the row cannot violate it.
-func (w *writer) excluding(i int, row version) ([]types.Datum, error) {
+func (w *writer) excluding(i int, row rowImage) ([]types.Datum, error) {
 	values, err := w.indexedValues(i, row, nil)
 	if err == nil {
 		err = w.t.Indexes[i].CheckPeriod(w.t, values)
@@ -217,7 +217,7 @@ func (s conflictSearch) valuesOf(r indexedRow) ([]types.Datum, error) {
 	if !s.of().KeepsValues {
 		return s.w.keyValues(s.index, r.row, nil)
 	}
-	v, err := s.w.storedVersion(s.t, s.index, r.row, r.key)
+	v, err := s.w.storedImage(s.t, s.index, r.row, r.key)
 	if err != nil {
 		return nil, err
 	}

@@ -39,9 +39,10 @@ func (c *candidate) conflicts(other []types.Datum) (bool, error) {
 }
 
 // mayProve reports whether a change may be part of a batch for conflictFree. A function that writes could add a conflicting row after
-// the proof. A SERIALIZABLE transaction cannot read beyond its snapshot.
+// the proof. A SERIALIZABLE transaction cannot read beyond its snapshot. The proof computes the values of stored rows, which an index
+// with kept values forbids.
 func (r *State) mayProve(c *change) bool {
-	return c.from == nil && c.to.w.excludes && !c.to.w.incomplete && c.to.w.noneKept == nil && r.Batches && !r.Plan.Traits.Any(expr.MayWrite) &&
+	return c.from == nil && c.to.w.excludes && !c.to.w.incomplete && !c.to.w.excludesByKept && r.Batches && !r.Plan.Traits.Any(expr.MayWrite) &&
 		r.Txn.Isolation() != kv.Serializable && r.remote(c.to.w.t)
 }
 
@@ -80,7 +81,7 @@ func (r *State) conflictFree(changes []change) (bool, error) {
 // key of one row while it holds the locks of later rows.
 func (r *State) appendKeyLocks(locks []txn.Read, changes []change) ([]txn.Read, error) {
 	for i := 0; i < len(changes) && r.keyCheck != checkFirst; i++ {
-		ks, err := changes[i].to.w.uniqueKeys(nil, changes[i].after(), version{})
+		ks, err := changes[i].to.w.uniqueKeys(nil, changes[i].after(), rowImage{})
 		if err != nil {
 			return nil, err
 		}
@@ -243,7 +244,7 @@ func (n neighbour) mayConflict(stored []byte) (bool, error) {
 			return true, nil
 		}
 	}
-	other, err := c.w.excluding(c.index, version{row: row})
+	other, err := c.w.excluding(c.index, rowImage{row: row})
 	if other == nil || err != nil {
 		return false, err
 	}

@@ -142,7 +142,7 @@ func (q *constraintQueue) queueAncestorActions(c *change) (err error) {
 }
 
 // checkNew checks the exclusion constraints for a written row, and queues its other checks. old is the row that it replaces, or nil.
-func (q *constraintQueue) checkNew(w *writer, old types.Row, now version) error {
+func (q *constraintQueue) checkNew(w *writer, old types.Row, now rowImage) error {
 	row := now.row
 	if w.excludes || w.deferrable {
 		if err := q.checkIndexes(w, old, now, true); err != nil {

@@ -11,9 +11,9 @@ import (
 
 // updateKeys replaces the entries of old in inverted index i by those of row. Either may be missing. Entries that both rows have
 // are not written.
-func (w *writer) updateKeys(i int, old, row version) error {
+func (w *writer) updateKeys(i int, old, row rowImage) error {
 	if !w.t.Indexes[i].State.WritesInserts() {
-		row = version{}
+		row = rowImage{}
 	}
 	was, err := w.keyEntries(i, old)
 	if err != nil {
@@ -58,7 +58,7 @@ func (w *writer) updateKeys(i int, old, row version) error {
 type keyEntry struct{ key, value []byte }
 
 // keyEntries returns the entries of a row in inverted index i, in the order of their keys.
-func (w *writer) keyEntries(i int, v version) ([]keyEntry, error) {
+func (w *writer) keyEntries(i int, v rowImage) ([]keyEntry, error) {
 	var buf [8]types.Datum
 	values, err := w.indexedValues(i, v, buf[:0])
 	if values == nil || err != nil {
@@ -90,13 +90,13 @@ func (w *writer) keyEntries(i int, v version) ([]keyEntry, error) {
 
 // updateSideEntries replaces the side entries of old in index i by those of row. Either may be missing. Entries that both rows
 // have are not written.
-func (w *writer) updateSideEntries(i int, old, row version) error {
+func (w *writer) updateSideEntries(i int, old, row rowImage) error {
 	x := &w.t.Indexes[i]
 	if !x.HasTrees() {
 		return nil
 	}
 	if !x.State.WritesInserts() {
-		row = version{}
+		row = rowImage{}
 	}
 	was, _, err := w.sideEntries(i, old)
 	if err != nil {
@@ -127,7 +127,7 @@ func (w *writer) updateSideEntries(i int, old, row version) error {
 }
 
 // sideEntries returns the keys of the side entries of a row in index i, and their common value (see sql/catalog/rowenc/rangetree.go).
-func (w *writer) sideEntries(i int, v version) (entries [][]byte, value []byte, err error) {
+func (w *writer) sideEntries(i int, v rowImage) (entries [][]byte, value []byte, err error) {
 	values, err := w.indexedValues(i, v, nil)
 	if values == nil || err != nil {
 		return nil, nil, err

@@ -33,7 +33,7 @@ func (w *writer) isFollowed() (bool, error) {
 }
 
 // replace is like writer.replace, and also records the change.
-func (t *target) replace(was version, stored types.Row, oldKey []byte, now version) error {
+func (t *target) replace(was rowImage, stored types.Row, oldKey []byte, now rowImage) error {
 	w, old, row := t.w, was.row, now.row
 	if err := w.replace(was, stored, oldKey, now); err != nil {
 		return err

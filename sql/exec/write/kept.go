@@ -14,44 +14,44 @@ import (
 
 // This file maintains the kept values of indexes. sql/catalog/rowenc/kept.go explains why they exist.
 
-// version is the old or the new row of a change. The zero value stands for no row.
-type version struct {
+// rowImage is the old or the new row of a change. The zero value stands for no row.
+type rowImage struct {
 	row types.Row
 	// kept has an element for each of Table.Indexes, or is nil. Only those of indexes that keep values are used.
 	kept []keptValues
 }
 
 // keptValues are the values of a row in an index, or nil if it has no entries there. Those of an old row are always known. Those of a new row
-// are computed only once, because a function could give another result for the write than for the check of the key.
+// are computed only once, except for the text of an error. A function could otherwise give another result for the write than for the check of the key.
 type keptValues struct {
 	values []types.Datum
 	known  bool
 }
 
-// keepsValues reports whether writers must maintain kept values in an index.
-func keepsValues(x *catalog.Index) bool { return x.KeepsValues && x.State != catalog.IndexInvalid }
+// maintainsKept reports whether writers must maintain kept values in an index.
+func maintainsKept(x *catalog.Index) bool { return x.KeepsValues && x.State != catalog.IndexInvalid }
 
 // before returns the old row. It seems to have no entries in the indexes with kept values until readKept has run.
-func (c *change) before() version {
-	if c.kept == nil && c.from != nil {
-		return version{c.old, c.from.w.noneKept}
+func (c *change) before() rowImage {
+	if c.oldKept == nil && c.from != nil {
+		return rowImage{c.old, c.from.w.noneKept}
 	}
-	return version{c.old, c.kept}
+	return rowImage{c.old, c.oldKept}
 }
 
 // after returns the new row.
-func (c *change) after() version {
-	if c.computed == nil && c.to != nil && c.to.w.noneKept != nil {
-		c.computed = make([]keptValues, len(c.to.w.noneKept))
+func (c *change) after() rowImage {
+	if c.newKept == nil && c.to != nil && c.to.w.noneKept != nil {
+		c.newKept = make([]keptValues, len(c.to.w.noneKept))
 	}
-	return version{c.row, c.computed}
+	return rowImage{c.row, c.newKept}
 }
 
-// keptValues is indexedValues for an index that keeps values.
-func (w *writer) keptValues(i int, v version) ([]types.Datum, error) {
+// cachedValues is indexedValues for an index that keeps values.
+func (w *writer) cachedValues(i int, v rowImage) ([]types.Datum, error) {
 	k := &v.kept[i]
 	if !k.known {
-		values, err := w.indexedValues(i, version{row: v.row}, nil)
+		values, err := w.indexedValues(i, rowImage{row: v.row}, nil)
 		if err != nil {
 			return nil, err
 		}
@@ -65,10 +65,10 @@ func (w *writer) keptValues(i int, v version) ([]types.Datum, error) {
 	return k.values, nil
 }
 
-// storedVersion returns a row that t sees, with its kept values in index i.
-func (w *writer) storedVersion(t run.Txn, i int, row types.Row, rowKey []byte) (version, error) {
+// storedImage returns a row that t sees, with its kept values in index i.
+func (w *writer) storedImage(t run.Txn, i int, row types.Row, rowKey []byte) (rowImage, error) {
 	x := &w.t.Indexes[i]
-	v := version{row, slices.Clone(w.noneKept)}
+	v := rowImage{row, slices.Clone(w.noneKept)}
 	kept, ok, err := t.Get(w.r.Ctx, w.codec.KeptKey(x, rowKey), txn.Locking{})
 	if ok && err == nil {
 		v.kept[i].values, err = rowenc.DecodeKept(x, kept)
@@ -78,12 +78,12 @@ func (w *writer) storedVersion(t run.Txn, i int, row types.Row, rowKey []byte) (
 
 // needsKept reports whether the change affects an index whose kept values have not been read.
 func (c *change) needsKept() bool {
-	if c.from == nil || c.from.w.noneKept == nil || c.kept != nil {
+	if c.from == nil || c.from.w.noneKept == nil || c.oldKept != nil {
 		return false
 	}
 	w := c.from.w
 	for i := range w.t.Indexes {
-		if keepsValues(&w.t.Indexes[i]) && (c.from != c.to || !w.unaffected(i, c.old, c.row)) {
+		if maintainsKept(&w.t.Indexes[i]) && (c.from != c.to || !w.unaffected(i, c.old, c.row)) {
 			return true
 		}
 	}
@@ -98,17 +98,17 @@ func (r *State) readKept(changes ...*change) error {
 	var complete, incomplete keptReads
 	for _, c := range changes {
 		w := c.from.w
-		if w.noneKept == nil || c.kept != nil {
+		if w.noneKept == nil || c.oldKept != nil {
 			continue
 		}
-		c.kept = slices.Clone(w.noneKept)
+		c.oldKept = slices.Clone(w.noneKept)
 		for i := range w.t.Indexes {
 			switch x := &w.t.Indexes[i]; {
-			case !keepsValues(x):
+			case !maintainsKept(x):
 			case x.State.Readable():
-				complete.add(w.codec.KeptKey(x, c.key), x, &c.kept[i])
+				complete.add(w.codec.KeptKey(x, c.key), x, &c.oldKept[i])
 			default:
-				incomplete.add(w.codec.KeptKey(x, c.key), x, &c.kept[i])
+				incomplete.add(w.codec.KeptKey(x, c.key), x, &c.oldKept[i])
 			}
 		}
 	}
@@ -141,19 +141,20 @@ func (k *keptReads) run(r *State, lock txn.Locking) error {
 	})
 }
 
-// readKeptOfBatch calls readKept for the changes that need it. It then removes the keys that a row already has from its new keys.
+// readKeptOfBatch calls readKept for the changes that need it. findNewKeys has run before this read, and has taken the present keys of a row
+// for new ones. So readKeptOfBatch removes these from change.newKeys.
 func (r *State) readKeptOfBatch(changes []change) error {
-	var needy []*change
+	var unread []*change
 	for i := range changes {
 		if changes[i].needsKept() {
-			needy = append(needy, &changes[i])
+			unread = append(unread, &changes[i])
 		}
 	}
-	if err := r.readKept(needy...); err != nil {
+	if err := r.readKept(unread...); err != nil {
 		return err
 	}
-	for _, c := range needy {
-		for i, kept := range c.kept {
+	for _, c := range unread {
+		for i, kept := range c.oldKept {
 			if kept.values == nil || len(c.newKeys) == 0 || c.moves() || !c.from.w.t.Indexes[i].Unique {
 				continue
 			}
@@ -168,10 +169,10 @@ func (r *State) readKeptOfBatch(changes []change) error {
 }
 
 // updateKept replaces the kept values of old in index i by those of row, whose key is w.key.
-func (w *writer) updateKept(i int, old version, oldKey []byte, row version) error {
+func (w *writer) updateKept(i int, old rowImage, oldKey []byte, row rowImage) error {
 	x := &w.t.Indexes[i]
 	if !x.State.WritesInserts() {
-		row = version{}
+		row = rowImage{}
 	}
 	values, err := w.indexedValues(i, row, nil)
 	had := old.row != nil && old.kept[i].values != nil

@@ -220,7 +220,11 @@ func (w *writer) Duplicate(ctx context.Context, entry, value []byte) (err error)
 	if err := w.r.DecodeKeys(w.t, row, key, value, func(num catalog.AttNum) bool { return inConstraint(w.t, num) }); err != nil {
 		return err
 	}
-	ks, err := w.uniqueKeys(nil, version{row: row}, version{})
+	stored := change{from: &target{w: w}, old: row, key: key}
+	if err := w.r.readKept(&stored); err != nil {
+		return err
+	}
+	ks, err := w.uniqueKeys(nil, stored.before(), rowImage{})
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,6 @@ import (
 func TestWriterRefusesOtherTables(t *testing.T) {
 	w := &writer{plan: &plan.TableWrite{}, t: &catalog.Table{ID: 20_000}}
 	key := append(keys.IndexPrefix(nil, 19_000, 1), 7)
-	require.Equal(t, sqlstate.InternalError, sqlstate.CodeOf(w.replace(version{row: types.Row{}}, nil, key, version{})))
-	require.Equal(t, sqlstate.InternalError, sqlstate.CodeOf(w.replace(version{row: types.Row{}}, nil, key, version{row: types.Row{}})))
+	require.Equal(t, sqlstate.InternalError, sqlstate.CodeOf(w.replace(rowImage{row: types.Row{}}, nil, key, rowImage{})))
+	require.Equal(t, sqlstate.InternalError, sqlstate.CodeOf(w.replace(rowImage{row: types.Row{}}, nil, key, rowImage{row: types.Row{}})))
 }

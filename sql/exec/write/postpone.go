@@ -158,7 +158,7 @@ func (p *pipeline) vacate(c *change) error {
 	if err := p.r.readKept(c); err != nil {
 		return err
 	}
-	err := c.from.replace(c.before(), c.stored, c.key, version{})
+	err := c.from.replace(c.before(), c.stored, c.key, rowImage{})
 	c.vacated, c.vacatedAt = true, p.r.Txn.Meta().Seq
 	return err
 }

@@ -26,9 +26,9 @@ type uniqueKey struct {
 	unread bool
 }
 
-// uniqueKeys appends the unique keys of a that b lacks. b may be missing.
-func (w *writer) uniqueKeys(dst []uniqueKey, a, b version) ([]uniqueKey, error) {
-	row, other := a.row, b.row
+// uniqueKeys appends the unique keys of first that second lacks. second may be missing.
+func (w *writer) uniqueKeys(dst []uniqueKey, first, second rowImage) ([]uniqueKey, error) {
+	row, other := first.row, second.row
 	if !w.t.HasRowID() && (other == nil || !identicalIn(w.primaryOrds, row, other)) {
 		key, err := w.codec.AppendRowKey(nil, row)
 		var shared []byte
@@ -47,11 +47,11 @@ func (w *writer) uniqueKeys(dst []uniqueKey, a, b version) ([]uniqueKey, error) 
 		if !x.Unique || !x.State.WritesInserts() || w.unaffected(i, row, other) {
 			continue
 		}
-		own, err := w.entry(i, a)
+		own, err := w.entry(i, first)
 		if err != nil {
 			return nil, err
 		}
-		shared, err := w.entry(i, b)
+		shared, err := w.entry(i, second)
 		if err != nil {
 			return nil, err
 		}
@@ -80,7 +80,7 @@ func (c *change) oldKeys() ([]uniqueKey, error) {
 	case c.from == nil || c.vacated:
 		return nil, nil
 	case c.moves():
-		return c.from.w.uniqueKeys(nil, c.before(), version{})
+		return c.from.w.uniqueKeys(nil, c.before(), rowImage{})
 	}
 	return c.from.w.uniqueKeys(nil, c.before(), c.after())
 }

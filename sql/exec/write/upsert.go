@@ -342,7 +342,7 @@ func (o *upserter) rowOfEntry(to upsertTarget, key []byte) ([]byte, bool, error)
 }
 
 // excluded reports whether ON CONFLICT DO NOTHING must skip a row because of an exclusion constraint.
-func (to upsertTarget) excluded(row version) (bool, error) {
+func (to upsertTarget) excluded(row rowImage) (bool, error) {
 	for i := range to.w.t.Indexes {
 		x := &to.w.t.Indexes[i]
 		if !x.Excludes() || !to.isArbiter(x) || !x.State.WritesInserts() {

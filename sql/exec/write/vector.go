@@ -8,10 +8,10 @@ import (
 )
 
 // updateVector replaces the entry of old in vector index i by that of row. Either may be missing.
-func (w *writer) updateVector(i int, old, row version) error {
+func (w *writer) updateVector(i int, old, row rowImage) error {
 	x := &w.t.Indexes[i]
 	if !x.State.WritesInserts() {
-		row = version{}
+		row = rowImage{}
 	}
 	if w.vectors == nil {
 		w.vectors = make([]*vectorindex.Writer, len(w.t.Indexes))
@@ -31,7 +31,7 @@ func (w *writer) updateVector(i int, old, row version) error {
 }
 
 // vectorEntry returns the entry of a row in vector index i. It is the zero Entry if the row has none.
-func (w *writer) vectorEntry(i int, v version) (none vectorindex.Entry, err error) {
+func (w *writer) vectorEntry(i int, v rowImage) (none vectorindex.Entry, err error) {
 	values, err := w.indexedValues(i, v, nil)
 	if values == nil || err != nil {
 		return none, err

@@ -29,10 +29,12 @@ type writer struct {
 	// indexOrds[i] lists the ordinals of the columns on which the entries of Table.Indexes[i] depend, including those of the
 	// primary key.
 	indexOrds [][]int
-	// noneKept is version.kept for a row without entries. It is nil if no index keeps values.
+	// noneKept is rowImage.kept for a row without entries. It is nil if no index keeps values.
 	noneKept []keptValues
 	// deferrable is set if the table has a deferrable unique constraint. excludes is set if it has an exclusion constraint.
 	deferrable, excludes bool
+	// excludesByKept is set if the index of an exclusion constraint keeps its values.
+	excludesByKept bool
 	// pinned has the functions that triggerReads has chosen in this execution, by trigger.
 	pinned map[catalog.ID]*catalog.Function
 	// incomplete is set if an index of the table is being built or dropped.
@@ -109,8 +111,8 @@ func (w *writer) dependencies() {
 	for i := range w.t.Indexes {
 		x := &w.t.Indexes[i]
 		w.deferrable, w.incomplete = w.deferrable || x.Deferrable, w.incomplete || !x.State.Readable()
-		w.excludes = w.excludes || x.Excludes()
-		if keepsValues(x) && w.noneKept == nil {
+		w.excludes, w.excludesByKept = w.excludes || x.Excludes(), w.excludesByKept || x.Excludes() && x.KeepsValues
+		if maintainsKept(x) && w.noneKept == nil {
 			w.noneKept = slices.Repeat([]keptValues{{known: true}}, len(w.t.Indexes))
 		}
 		var ords []int
@@ -201,7 +203,7 @@ type indexEntry struct {
 }
 
 // entry returns the entry of a row in B-tree index i. It is the zero value if there is no row, or if a partial index omits it.
-func (w *writer) entry(i int, v version) (e indexEntry, err error) {
+func (w *writer) entry(i int, v rowImage) (e indexEntry, err error) {
 	var buf [8]types.Datum
 	values, err := w.indexedValues(i, v, buf[:0])
 	if values != nil && err == nil {
@@ -211,12 +213,12 @@ func (w *writer) entry(i int, v version) (e indexEntry, err error) {
 }
 
 // indexedValues is like keyValues, but returns nil if there is no row, or if it has no entries in index i.
-func (w *writer) indexedValues(i int, v version, buf []types.Datum) ([]types.Datum, error) {
+func (w *writer) indexedValues(i int, v rowImage, buf []types.Datum) ([]types.Datum, error) {
 	if v.row == nil {
 		return nil, nil
 	}
 	if v.kept != nil && w.t.Indexes[i].KeepsValues {
-		return w.keptValues(i, v)
+		return w.cachedValues(i, v)
 	}
 	if ok, err := w.entryWanted(i, v.row); !ok || err != nil {
 		return nil, err
@@ -255,7 +257,7 @@ func (w *writer) assignRowID(row types.Row) error {
 
 // replace replaces the stored row was by now, with their index entries. Either may be missing. The caller
 // has checked the new keys, unless they are checked late. stored is as in change. Afterwards, w.key is the key of now.
-func (w *writer) replace(was version, stored types.Row, oldKey []byte, now version) error {
+func (w *writer) replace(was rowImage, stored types.Row, oldKey []byte, now rowImage) error {
 	old, row := was.row, now.row
 	if old == nil {
 		stored = nil
@@ -292,9 +294,9 @@ func (w *writer) replace(was version, stored types.Row, oldKey []byte, now versi
 }
 
 // updateIndex is the part of replace for index i.
-func (w *writer) updateIndex(i int, old version, oldKey []byte, now version) error {
+func (w *writer) updateIndex(i int, old rowImage, oldKey []byte, now rowImage) error {
 	x := &w.t.Indexes[i]
-	if keepsValues(x) {
+	if maintainsKept(x) {
 		if err := w.updateKept(i, old, oldKey, now); err != nil {
 			return err
 		}
@@ -309,7 +311,7 @@ func (w *writer) updateIndex(i int, old version, oldKey []byte, now version) err
 }
 
 // updateEntry replaces the entry of old in B-tree index i by that of row. Either may be missing.
-func (w *writer) updateEntry(i int, old, row version) error {
+func (w *writer) updateEntry(i int, old, row rowImage) error {
 	x := &w.t.Indexes[i]
 	if err := w.updateSideEntries(i, old, row); err != nil {
 		return err

@@ -153,6 +153,7 @@ func (b *binder) callByID(of *catalog.Function, id catalog.ID, args []expr.Expr)
 	if err != nil || f == nil {
 		return c, !fn.NotStrict, err
 	}
+	// The arguments stand for the state and the inputs, so anyCollated cannot tell their collations.
 	collatable := slices.ContainsFunc(args, func(a expr.Expr) bool { return a.Type().CollationOf() != 0 })
 	if !collatable || !b.md.HasCollations { // otherwise the body gets the collation from the call
 		return b.inlineOrCall(f, c), f.Strict, nil

@@ -590,9 +590,14 @@ func (b *binder) hasOptions(t *catalog.Table, c *catalog.IndexColumn, k conflict
 	return family == ownFamily && takes == ownTakes
 }
 
-// indexesExpr reports whether an index of the target has an expression with the given expr.Key. An inlined call can be a bare column.
-func indexesExpr(ins *plan.Insert, key string) bool {
-	return slices.ContainsFunc(slices.Concat(ins.IndexExprs...), func(e expr.Expr) bool { return e != nil && expr.Key(e) == key })
+// uniqueIndexHasExpr reports whether a unique index of t has an expression with the given expr.Key. An inlined call can be a bare column.
+func uniqueIndexHasExpr(ins *plan.Insert, t *catalog.Table, key string) bool {
+	for i, exprs := range ins.IndexExprs {
+		if t.Indexes[i].Unique && slices.ContainsFunc(exprs, func(e expr.Expr) bool { return e != nil && expr.Key(e) == key }) {
+			return true
+		}
+	}
+	return false
 }
 
 // inferArbiters returns the unique indexes on exactly the columns and expressions in ON CONFLICT, with the options given there.
@@ -633,7 +638,7 @@ func (b *binder) inferArbiters(ins *plan.Insert, w *writeTarget, s *ast.Insert) 
 			return nil, err
 		}
 		k := conflictKey{expr: expr.Key(x)}
-		if ref, ok := x.(*expr.ColumnRef); ok && slices.Contains(ins.New, plan.ColID(ref.Ordinal)) && !indexesExpr(ins, k.expr) {
+		if ref, ok := x.(*expr.ColumnRef); ok && slices.Contains(ins.New, plan.ColID(ref.Ordinal)) && !uniqueIndexHasExpr(ins, t, k.expr) {
 			k = conflictKey{num: t.Columns[slices.Index(ins.New, plan.ColID(ref.Ordinal))].Num} // a column in parentheses
 			cols[k.num] = true
 		} else {

@@ -34,8 +34,8 @@ type indexEncoder struct {
 	row        types.Row // the row of the last entry
 	// exclusive means that no other row may have an entry with the same key.
 	exclusive bool
-	// side marks a side entry of a tree, or kept values. The ordinary entries of the same row come first.
-	side bool
+	// auxiliary marks a side entry of a tree, or kept values. The ordinary entries of the same row come first.
+	auxiliary bool
 	// vector is set for a vector index. graphs is then set unless the index is built online.
 	vector *vectorindex.Index
 	graphs *vectorindex.Builder
@@ -126,11 +126,11 @@ func (w *indexEncoder) entries(row types.Row, fn func() error) error {
 	if err := w.entriesOfValues(row, fn); err != nil {
 		return err
 	}
-	return w.keptValues(row, fn)
+	return w.keptEntry(row, fn)
 }
 
-// keptValues is like entries for the kept values of a row whose values have been computed.
-func (w *indexEncoder) keptValues(row types.Row, fn func() error) error {
+// keptEntry is like entries for the kept values of a row whose values have been computed.
+func (w *indexEncoder) keptEntry(row types.Row, fn func() error) error {
 	if !w.ix.KeepsValues {
 		return nil
 	}
@@ -138,8 +138,8 @@ func (w *indexEncoder) keptValues(row types.Row, fn func() error) error {
 	if err != nil {
 		return err
 	}
-	w.key, w.value, w.exclusive, w.side = w.codec.KeptKey(w.ix, rowKey), rowenc.EncodeKept(w.ix, w.values), false, true
-	defer func() { w.side = false }()
+	w.key, w.value, w.exclusive, w.auxiliary = w.codec.KeptKey(w.ix, rowKey), rowenc.EncodeKept(w.ix, w.values), false, true
+	defer func() { w.auxiliary = false }()
 	return fn()
 }
 
@@ -179,10 +179,10 @@ func (w *indexEncoder) entriesOfValues(row types.Row, fn func() error) error {
 func (w *indexEncoder) sideEntries(fn func() error) error {
 	sides, value, err := w.codec.SideEntries(w.ix, w.values, w.row)
 	for i := 0; i < len(sides) && err == nil; i++ {
-		w.key, w.value, w.side = sides[i], value, true
+		w.key, w.value, w.auxiliary = sides[i], value, true
 		err = fn()
 	}
-	w.side = false
+	w.auxiliary = false
 	return err
 }
 
@@ -192,7 +192,7 @@ func (w *indexEncoder) add(ctx context.Context, out *Writer, row types.Row) erro
 		return w.addToGraphs(ctx, out, row)
 	}
 	return w.entries(row, func() error {
-		if w.exclusive && !w.side && !w.unique.add(w.key) {
+		if w.exclusive && !w.auxiliary && !w.unique.add(w.key) {
 			return w.duplicate(w.values)
 		}
 		if err := w.checkConstraint(); err != nil {
@@ -205,7 +205,7 @@ func (w *indexEncoder) add(ctx context.Context, out *Writer, row types.Row) erro
 // checkConstraint compares the row of the present entry with the earlier rows, for the constraints that keys alone do not enforce.
 func (w *indexEncoder) checkConstraint() error {
 	switch {
-	case w.side:
+	case w.auxiliary:
 		return nil
 	case w.ix.Excludes():
 		if err := w.ix.CheckPeriod(w.t, w.values); err != nil {

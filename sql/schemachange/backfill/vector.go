@@ -28,7 +28,7 @@ func (w *indexEncoder) addToGraphs(ctx context.Context, out *Writer, row types.R
 	if err := w.graphs.Add(ctx, e); err != nil {
 		return err
 	}
-	return w.keptValues(row, func() error { return out.Put(ctx, w.ix, w.key, w.value) })
+	return w.keptEntry(row, func() error { return out.Put(ctx, w.ix, w.key, w.value) })
 }
 
 // logEntries is like entriesOfValues for a vector index that is built online.

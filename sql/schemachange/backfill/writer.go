@@ -40,10 +40,10 @@ type Writer struct {
 	spans []keys.Span
 }
 
-// keySpace identifies a buffer. External values have their own, so that rows in key order need no sort.
+// keySpace identifies a buffer. External values and kept values have their own, so that keys in row order need no sort.
 type keySpace struct {
-	index    *catalog.Index
-	external bool
+	index *catalog.Index
+	apart bool
 }
 
 // NewWriter returns a Writer for indexes of t. The caller must close it.

@@ -281,19 +281,18 @@ func (x *Txn) RowExpr(t *catalog.Table, bound expr.Expr, stored string, uses []c
 	}
 	slices.Sort(columns)
 	return &catalog.Expr{
-		SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses), MayVary: mayVary(bound),
+		SQL: stored, Columns: slices.Compact(columns), DependsOn: DependOnAll(x.NamedIn(nil, stored), uses), MayVary: MayVary(bound),
 	}
 }
 
-// mayVary returns catalog.Expr.MayVary. Many immutable functions can print their arguments, and extra_float_digits, for example, then changes the
-// result. So mayVary looks only at types: it is true if a value whose text can vary is the input of something that can hold a text. It is also
-// true if a row names an object, as in to_tsvector(config, body).
-func mayVary(e expr.Expr) (found bool) {
+// MayVary reports whether the result of e may depend on a setting, or on an object that a row names. For example, f::text depends on
+// extra_float_digits, and to_tsvector(config, body) on a configuration. Many functions print their arguments, so MayVary tests types, not functions.
+func MayVary(e expr.Expr) (found bool) {
 	holdsText := func(t *types.T) bool {
 		return t.Category == types.CatString || t.Category == types.CatUser && t.OID != types.OIDBytea || t.OID == types.OIDCstring
 	}
 	textVaries := func(t *types.T) bool {
-		return t.Family == types.FamFloat || t.OID == types.OIDBytea || t.OID == types.OIDMoney || t.IsEnum() ||
+		return t.Family == types.FamFloat || t.Family == types.FamRecord || t.OID == types.OIDBytea || t.OID == types.OIDMoney || t.IsEnum() ||
 			slices.Contains([]byte{types.CatGeometric, types.CatDateTime, types.CatTimespan}, t.Category)
 	}
 	expr.Walk(e, func(e expr.Expr) bool {

@@ -33,7 +33,7 @@ func (p *Placement) Option(name string) *string {
 	return [len(PlacementOptions)]*string{&p.Replicas, &p.Constraints, &p.LeasePreferences, &p.Survive}[at]
 }
 
-// MaintenanceSettings apply during REINDEX and REFRESH. They also apply when DDL runs code as an owner whose rights the current role lacks.
+// MaintenanceSettings apply during REINDEX and REFRESH. They also apply when DDL runs an owner's code for another role (Environment.Maintain).
 // This role could otherwise use the search path to make this code call its own functions.
 var MaintenanceSettings = []catalog.Param{{Name: "search_path", Value: "pg_catalog, pg_temp"}}
 

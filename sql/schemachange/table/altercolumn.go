@@ -555,6 +555,8 @@ func (a *Alteration) checkRetyped() error {
 			if _, err := index.Predicate(x, bound[0]); err != nil {
 				return err
 			}
+			ix.Predicate = new(*ix.Predicate)
+			ix.Predicate.MayVary = change.MayVary(bound[0])
 		}
 		tables, err := a.checkRetypedBelow(c.Name)
 		if err != nil {

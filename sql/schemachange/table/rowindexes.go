@@ -16,7 +16,7 @@ import (
 )
 
 // A row type gains and loses fields without a rewrite. But an expression over such a row, such as "r IS NOT NULL", can then have
-// another result. Writers find the old entries of an index by computing them again, so they would leave these entries behind.
+// another result. Queries would then miss rows. Unless the index keeps its values, writers would also leave the old entries behind.
 
 // AdaptRowIndexes rebuilds the indexes that compute from rows whose fields a statement has changed. It returns an error if a key
 // or a range type cannot have the new fields. The types in all descriptors must be current.

@@ -52,7 +52,6 @@ update {t} set id = 3;
 update by_check set id = 3 where id < 0;
 -- @each u = by_check | by_column | by_key
 delete from {u};
--- @differs a deletion computes the indexed expressions to find the entries
 delete from by_index;
 
 -- Constant arguments are not evaluated either.
@@ -110,7 +109,6 @@ insert into cascaded values (7);
 reset role;
 revoke execute on function revoked from public;
 delete from parent where id = 8;
--- @differs a deletion computes the indexed expressions to find the entries
 delete from parent where id = 7;
 
 set client_min_messages = warning;

@@ -114,6 +114,14 @@ delete from printed;
 reset all;
 set timezone = 'UTC';
 insert into printed values (1.25, 'a', '2020-01-01');
+create table retyped (id int primary key, n numeric);
+create unique index on retyped ((true)) where n::text = '1.25';
+insert into retyped values (1, 1.25);
+alter table retyped alter n type float8;
+set extra_float_digits = -14;
+delete from retyped;
+reset extra_float_digits;
+insert into retyped values (2, 1.25);
 create type mood as enum ('sad');
 create table moods (m mood, s text, price money);
 -- @each key = m::text | s::mood | price::text
