@@ -185,6 +185,11 @@ func callTraits(fn *Function, op *Operator, args ...Expr) Traits {
 	if op != nil && op.Compare != CmpNone && fn.Routine == nil && AlwaysComparable(args[0].Type()) {
 		t &^= MayFail
 	}
+	if len(args) == 2 && len(fn.Args) == 2 && fn.Routine == nil { // the || of a text and another value casts the latter
+		for i, declared := range fn.Args {
+			t |= CallsStable.If(declared.OID == types.OIDAnyNonArray && castIsStable(args[i].Type(), types.Text))
+		}
+	}
 	// A stable function, such as to_json, may apply the user-defined casts of its arguments.
 	return t | AsksSession.If(t.Any(CallsStable) && slices.ContainsFunc(args, func(a Expr) bool { return isUserType(a.Type()) }))
 }
@@ -225,6 +230,8 @@ func castIsStable(from, to *types.T) bool {
 	case isText(from) && to.ContainsFunc(isTime), isText(to) && from.ContainsFunc(isTime):
 		return true
 	case from.Category == types.CatString && to.ContainsFunc(isEnumOrMoney), to.Category == types.CatString && from.ContainsFunc(isEnumOrMoney):
+		return true
+	case from.OID != to.OID && (from.OID == types.OIDMoney || to.OID == types.OIDMoney) && !from.IsDomain() && !to.IsDomain() && !isText(from):
 		return true
 	case !isTime(from) && !isTime(to) || from.OID == to.OID:
 		return false
@@ -267,7 +274,9 @@ func (e *Cast) OwnTraits() Traits {
 		return 0
 	}
 	from := e.Arg.Type()
-	return CallsStable.If(castIsStable(from, e.T)) | MayFail.If(!widens(from, e.T)) | (ChecksDomain | Unfoldable).If(constrained(e.T))
+	_, isLabel := e.Arg.(*Const)
+	isLabel = isLabel && e.T.IsEnum() // the planner should know the value of 'new'::text::status, as of any other literal
+	return CallsStable.If(!isLabel && castIsStable(from, e.T)) | MayFail.If(!widens(from, e.T)) | (ChecksDomain | Unfoldable).If(constrained(e.T))
 }
 
 // OwnTraits implements Expr.

@@ -30,6 +30,7 @@ func writeBeside(t *testing.T, ctx context.Context, nodes []*server.Node) (stop 
 	for i := range 2 * len(nodes) {
 		c := sqlclient.Connect(t, ctx, nodes[i%len(nodes)])
 		c.Must(ctx, "SET default_transaction_isolation = '"+[]string{"read committed", "serializable", "repeatable read"}[i%3]+"'")
+		c.Must(ctx, "SET extra_float_digits = -10")
 		wg.Go(func() {
 			rng := rand.New(rand.NewPCG(7, uint64(i)))
 			for n := 0; !done.Load(); n++ {
@@ -118,6 +119,9 @@ func TestIndexBesideWriters(t *testing.T) {
 				"CREATE INDEX t_v ON t (v)",
 				"CREATE UNIQUE INDEX t_u ON t (u)",
 				"CREATE INDEX CONCURRENTLY t_uv ON t (u DESC, v)",
+				// The writers print these numbers with fewer digits than the build.
+				"CREATE INDEX CONCURRENTLY t_printed ON t (((v::float8 / 7)::text))",
+				"CREATE UNIQUE INDEX CONCURRENTLY t_printed_u ON t (u, ((v::float8 / 7)::text))",
 				// This function lies. Each row must still end up with exactly one entry.
 				"CREATE FUNCTION blurred(n int) RETURNS float8 IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN n + random() / 2; END'",
 				"CREATE INDEX t_blurred ON t (blurred(v))",
@@ -136,7 +140,7 @@ func TestIndexBesideWriters(t *testing.T) {
 			t.Logf("%d statements written", stop())
 			for _, n := range cluster {
 				checkAgree(t, ctx, n, "t_v", "t_u", "t_uv", "t_uk")
-				for _, x := range []string{"t_blurred", "t_blurred_u"} { // the kept values count too
+				for _, x := range []string{"t_printed", "t_printed_u", "t_blurred", "t_blurred_u"} { // the kept values count too
 					require.Equal(t, 2*sqlclient.IndexEntries(t, ctx, n, "t_pkey"), sqlclient.IndexEntries(t, ctx, n, x), "entries of %s", x)
 				}
 			}

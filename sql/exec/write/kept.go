@@ -47,6 +47,23 @@ func (c *change) after() rowImage {
 	return rowImage{c.row, c.newKept}
 }
 
+// computeKept computes the kept values of the new row. A function that claims to be immutable can still write to the table, through a volatile
+// one. So the functions must run before the last checks of the change, and never between its writes.
+func (c *change) computeKept() error {
+	if c.to == nil || c.to.w.noneKept == nil {
+		return nil
+	}
+	w := c.to.w
+	for i := range w.t.Indexes {
+		if x := &w.t.Indexes[i]; x.KeepsValues && x.State.WritesInserts() && !w.unaffected(i, c.replaced().row, c.row) {
+			if _, err := w.cachedValues(i, c.after()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // cachedValues is indexedValues for an index that keeps values.
 func (w *writer) cachedValues(i int, v rowImage) ([]types.Datum, error) {
 	k := &v.kept[i]

@@ -246,6 +246,9 @@ func (p *pipeline) write(c *change) error {
 
 // store passes a change to the transaction. It is the only place where a row changes, except for the first half of a vacated one.
 func (p *pipeline) store(c *change) error {
+	if err := c.computeKept(); err != nil {
+		return err
+	}
 	if err := p.checkOld(c); err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ reset extra_float_digits;
 insert into retyped values (2, 1.25);
 create type mood as enum ('sad');
 create table moods (m mood, s text, price money);
--- @each key = m::text | s::mood | price::text
+-- @each key = m::text | s::mood | price::text | price::numeric | m || s | s || m | s || s::date
 create index on moods (({key}));
 
 -- A row can name an object that is dropped later.
@@ -155,3 +155,23 @@ insert into named values (1, 'victim'), (2, 'other');
 update named set s = 'new' where id = 2;
 delete from named where id = 2;
 insert into named values (3, 'victim');
+
+-- The function of an index writes to the table.
+create table meddled (id int primary key, s text, z int unique);
+create function meddle(s text) returns text language plpgsql as $$ begin
+  case s
+    when 'insert' then insert into public.meddled values (2, 'b', 5);
+    when 'delete' then delete from public.meddled where id = 3;
+    else
+  end case;
+  return s;
+end$$;
+create function innocent(s text) returns text immutable language plpgsql as $$begin return public.meddle(s); end$$;
+create index on meddled (innocent(s));
+create index on meddled (z, id);
+insert into meddled values (1, 'a', 1);
+-- @each write = update meddled set s = 'insert', z = 5 | insert into meddled values (4, 'insert', 5) | insert into meddled values (4, 'insert', 5), (5, 'c', 6)
+do $$ begin {write}; exception when unique_violation then raise notice 'duplicate'; end $$;
+insert into meddled values (3, 'delete', 3);
+select (select count(*) from meddled where z > 0) = (select count(s) from meddled where id + 0 > 0);
+select bt_index_check('meddled_z_key', true), bt_index_check('meddled_z_id_idx', true);
