@@ -272,7 +272,8 @@ func (pl *Planner) SkipInPath(table catalog.ID) (restore func()) {
 func (pl *Planner) bindRefresh(st ast.Statement) (*Plan, error) {
 	coll := pl.state.Catalog()
 	pc := pl.Context(coll, nil)
-	pc.ImplicitCasts, pc.Catalog = true, pc.ViewCatalog(nil)
+	pc.ImplicitCasts = true
+	pc.UseViewCatalog(nil)
 	return pl.Optimize(coll, pc, st)
 }
 
@@ -489,11 +490,10 @@ func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.
 			path.Schemas, path.Role = searchPath, 0
 			return bind.CatalogOf(coll.WithPath(path))
 		},
-		SessionCatalog: bind.CatalogOf(coll),
-		Auth:           bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
-		Past:           pl.past.planPast,
-		Refresh:        pl.state.Filling,
-		Replica:        pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
+		Auth:    bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
+		Past:    pl.past.planPast,
+		Refresh: pl.state.Filling,
+		Replica: pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
 	}
 }
 

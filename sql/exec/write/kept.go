@@ -194,7 +194,7 @@ func (w *writer) updateKept(i int, old rowImage, oldKey []byte, row rowImage) er
 	values, err := w.indexedValues(i, row, nil)
 	had := old.row != nil && old.kept[i].values != nil
 	stays := old.row != nil && values != nil && bytes.Equal(oldKey, w.key)
-	// During a build, the deletion is necessary even if there are no values (see "Why no entry is left over" in indexjob.go).
+	// During a build, the deletion is necessary even if there are no values (sql/schemachange/table/indexjob.go).
 	if err == nil && old.row != nil && !stays && (had || !x.State.Readable()) {
 		err = w.removeEntry(w.codec.KeptKey(x, oldKey))
 	}

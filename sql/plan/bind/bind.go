@@ -163,9 +163,8 @@ type Context struct {
 	PostgresHas func(function string) bool
 	// ViewCatalog returns the catalog with the search path of a view. If it is nil, Catalog is used.
 	ViewCatalog func(searchPath []string) Catalog
-	// SessionCatalog has the search path and the rights of the session, even if Catalog is a result of ViewCatalog. It must be set together with
-	// ViewCatalog.
-	SessionCatalog Catalog
+	// SessionCatalog is the value that UseViewCatalog has replaced. It is nil while Catalog itself has the path and the rights of the session.
+	SessionCatalog *Catalog
 	// Refresh is the materialized view that the statement fills, or 0. The statement may write this view. Reading the view means
 	// running its query, except with ONLY.
 	Refresh catalog.ID

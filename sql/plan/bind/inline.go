@@ -91,7 +91,8 @@ func (x inliner) expression() expr.Expr {
 	}
 	pc := *b.pc
 	pc.ParamTypes, pc.ParamValues, pc.Routine = nil, nil, ScopeOf(f)
-	pc.Procedure, pc.ImplicitCasts, pc.Catalog = nil, f.Standard == 0, pc.catalogOfBody(f)
+	pc.Procedure, pc.ImplicitCasts = nil, f.Standard == 0
+	pc.useCatalogOfBody(f)
 	for _, a := range c.Args {
 		pc.ParamTypes = append(pc.ParamTypes, a.Type())
 	}

@@ -484,20 +484,30 @@ func RoutineContext(pc *Context, f *catalog.Function, args []*types.T) *Context 
 	for i, t := range args {
 		in.ParamTypes[i] = parameterType(t)
 	}
-	in.Routine, in.ImplicitCasts, in.Catalog = ScopeOf(f), f.Standard == 0, pc.catalogOfBody(f)
+	in.Routine, in.ImplicitCasts = ScopeOf(f), f.Standard == 0
+	in.useCatalogOfBody(f)
 	return &in
 }
 
-// catalogOfBody returns the catalog for the names in the body of f. Those of a standard body were checked when f was created. A body in a string
-// is bound with the search path and the rights of the session, whichever definition has called it.
-func (pc *Context) catalogOfBody(f *catalog.Function) Catalog {
-	switch {
-	case pc.ViewCatalog == nil:
-		return pc.Catalog
-	case f.Standard != 0:
-		return pc.ViewCatalog(f.SearchPath)
+// useCatalogOfBody selects the catalog for the names in the body of f. Those of a standard body were checked when f was created. A body in a
+// string is bound with the search path and the rights of the session, whichever definition has called it.
+func (pc *Context) useCatalogOfBody(f *catalog.Function) {
+	if f.Standard != 0 {
+		pc.UseViewCatalog(f.SearchPath)
+	} else if pc.SessionCatalog != nil {
+		pc.Catalog, pc.SessionCatalog = *pc.SessionCatalog, nil
 	}
-	return pc.SessionCatalog
+}
+
+// UseViewCatalog replaces Catalog by the result of ViewCatalog, for the names in a stored definition.
+func (pc *Context) UseViewCatalog(searchPath []string) {
+	if pc.ViewCatalog == nil {
+		return
+	}
+	if pc.SessionCatalog == nil {
+		pc.SessionCatalog = new(pc.Catalog)
+	}
+	pc.Catalog = pc.ViewCatalog(searchPath)
 }
 
 // parameterType returns the type that an argument has in the body of a function. It has no modifier there.

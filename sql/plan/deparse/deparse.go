@@ -162,9 +162,7 @@ func (p *Printer) policy(ctx context.Context, tree ast.Node) (string, error) {
 	}
 	pc := *p.Plan
 	pc.Policy = true
-	if pc.ViewCatalog != nil {
-		pc.Catalog = pc.ViewCatalog(nil)
-	}
+	pc.UseViewCatalog(nil)
 	out := &printer{Printer: p}
 	out.bind(ctx, &pc, q)
 	out.pushScope(core.From)
@@ -179,9 +177,7 @@ func (p *Printer) View(ctx context.Context, v *catalog.View) (string, error) {
 		return "", err
 	}
 	pc := *p.Plan
-	if pc.ViewCatalog != nil {
-		pc.Catalog = pc.ViewCatalog(v.SearchPath)
-	}
+	pc.UseViewCatalog(v.SearchPath)
 	out := &printer{Printer: p}
 	out.bind(ctx, &pc, q)
 	names := lists.Map(v.Columns, func(c catalog.Column) string { return c.Name })

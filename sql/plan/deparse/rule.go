@@ -13,9 +13,7 @@ import (
 // Rule prints CREATE RULE with a semicolon. name is the printed name of the relation.
 func (p *Printer) Rule(ctx context.Context, rel catalog.Relation, name string, r *catalog.Rule) (string, error) {
 	pc := *p.Plan
-	if pc.ViewCatalog != nil {
-		pc.Catalog = pc.ViewCatalog(nil)
-	}
+	pc.UseViewCatalog(nil)
 	out := &printer{Printer: p}
 	out.qualify, out.scopes = true, [][]scopeItem{{{printed: "old"}, {printed: "new"}}}
 	event := ""
