@@ -322,6 +322,19 @@ type replacedTables struct {
 	replace func(*catalog.Table) *catalog.Table
 }
 
+// replaceTables makes the binder see other versions of the tables, also in views and in the standard bodies of functions.
+func replaceTables(pc *bind.Context, replace func(*catalog.Table) *catalog.Table) {
+	wrap := func(c bind.Catalog) bind.Catalog {
+		c.Relations = replacedTables{c.Relations, replace}
+		return c
+	}
+	ofView := pc.ViewCatalog
+	pc.Catalog, pc.ViewCatalog = wrap(pc.Catalog), func(searchPath []string) bind.Catalog { return wrap(ofView(searchPath)) }
+	if pc.SessionCatalog != nil {
+		pc.SessionCatalog = new(wrap(*pc.SessionCatalog))
+	}
+}
+
 func (c replacedTables) Table(id catalog.ID) *catalog.Table {
 	return c.replace(c.Relations.Table(id))
 }
@@ -361,7 +374,7 @@ func (pl *Planner) optimizeOrSketch(coll *catalog.Collection, pc *bind.Context, 
 	conversion.Literals = literals
 	defer conversion.Tentatively()()
 	if _, query := st.(*ast.Select); query && coll.Locks.ReadsOutdated() {
-		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, coll.Locks.AsFirstRead}
+		replaceTables(pc, coll.Locks.AsFirstRead)
 	}
 	step := pl.recorder.BeginStep("plan")
 	physical, err := pl.planOf(pc, st, sketchFrom)

@@ -25,7 +25,7 @@ func (h RoutinePlanner) PlanContext() *bind.Context {
 	coll := h.state.Catalog()
 	pc := h.planner.Context(coll, nil)
 	if h.state.Stable {
-		pc.Catalog.Relations = replacedTables{pc.Catalog.Relations, h.withoutNewIndexes(coll)}
+		replaceTables(pc, h.withoutNewIndexes(coll))
 	}
 	return pc
 }
