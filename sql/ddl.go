@@ -421,15 +421,15 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 // such as a SECURITY DEFINER function, another role may have chosen the path. In a maintenance session, the owner of the database has.
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	s, settings := d.state, change.MaintenanceSettings
-	if d.Catalog().Rights().HasRightsOf(s.UserID, owner) {
-		if !s.Args.Maintenance && s.Limits&session.FixedRole == 0 {
-			return s.Maintain(owner, fn)
-		}
+	switch {
+	case s.Args.Maintenance:
 		path, err := s.PrivatePath(owner)
 		if err != nil {
 			return err
 		}
 		settings = []catalog.Param{{Name: "search_path", Value: path}}
+	case s.Limits&session.FixedRole == 0 && d.Catalog().Rights().HasRightsOf(s.UserID, owner):
+		return s.Maintain(owner, fn)
 	}
 	return s.Maintain(owner, func() error { return d.With(settings, fn) })
 }

@@ -227,11 +227,13 @@ func castIsStable(from, to *types.T) bool {
 		return false
 	case from.Elem != nil || to.Elem != nil || from.IsReg() || to.IsReg() || from.OID == types.OIDRecord || to.OID == types.OIDRecord:
 		return true
+	case isText(to) && (from.Basic().OID == types.OIDTime || from.Basic().OID == types.OIDTimeTZ): // all styles print them alike
+		return false
 	case isText(from) && to.ContainsFunc(isTime), isText(to) && from.ContainsFunc(isTime):
 		return true
 	case from.Category == types.CatString && to.ContainsFunc(isEnumOrMoney), to.Category == types.CatString && from.ContainsFunc(isEnumOrMoney):
 		return true
-	case from.OID != to.OID && (from.OID == types.OIDMoney || to.OID == types.OIDMoney) && !from.IsDomain() && !to.IsDomain() && !isText(from):
+	case (from.Basic().OID == types.OIDMoney) != (to.Basic().OID == types.OIDMoney) && !isText(from):
 		return true
 	case !isTime(from) && !isTime(to) || from.OID == to.OID:
 		return false
@@ -274,9 +276,7 @@ func (e *Cast) OwnTraits() Traits {
 		return 0
 	}
 	from := e.Arg.Type()
-	_, isLabel := e.Arg.(*Const)
-	isLabel = isLabel && e.T.IsEnum() // the planner should know the value of 'new'::text::status, as of any other literal
-	return CallsStable.If(!isLabel && castIsStable(from, e.T)) | MayFail.If(!widens(from, e.T)) | (ChecksDomain | Unfoldable).If(constrained(e.T))
+	return CallsStable.If(castIsStable(from, e.T)) | MayFail.If(!widens(from, e.T)) | (ChecksDomain | Unfoldable).If(constrained(e.T))
 }
 
 // OwnTraits implements Expr.

@@ -492,6 +492,7 @@ func RoutineContext(pc *Context, f *catalog.Function, args []*types.T) *Context 
 // useCatalogOfBody selects the catalog for the names in the body of f. Those of a standard body were checked when f was created. A body in a
 // string is bound with the search path and the rights of the session, whichever definition has called it.
 func (pc *Context) useCatalogOfBody(f *catalog.Function) {
+	pc.scope = nil // it would select the catalog and the role of a rule
 	if f.Standard != 0 {
 		pc.UseViewCatalog(f.SearchPath)
 	} else if pc.SessionCatalog != nil {

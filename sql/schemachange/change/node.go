@@ -207,8 +207,7 @@ type Environment interface {
 	// SessionUserID returns the role that SESSION_USER stands for.
 	SessionUserID() catalog.ID
 	// Maintain calls fn as the owner of a table and in a security-restricted operation, because fn runs the owner's code.
-	// MaintenanceSettings apply if the current role lacks the owner's rights. If another role may have chosen the search path,
-	// session.State.PrivatePath replaces it.
+	// MaintenanceSettings apply unless the client has the owner's rights. A maintenance session uses session.State.PrivatePath.
 	// Restricted reports whether the session is in such an operation.
 	Maintain(owner catalog.ID, fn func() error) error
 	Restricted() bool

@@ -123,8 +123,10 @@ delete from retyped;
 reset extra_float_digits;
 insert into retyped values (2, 1.25);
 create type mood as enum ('sad');
-create table moods (m mood, s text, price money);
--- @each key = m::text | s::mood | price::text | price::numeric | m || s | s || m | s || s::date
+create table moods (m mood, s text, price money, t time);
+create function safe_mood(s text) returns mood stable language sql as $$select case when s = any (enum_range(null::mood)::text[]) then s::mood end$$;
+select safe_mood('sad'), safe_mood('other');
+-- @each key = m::text | s::mood | price::text | price::numeric | m || s | s || m | s || s::date | m = 'sad'::text::mood | t::text | s || t
 create index on moods (({key}));
 
 -- A row can name an object that is dropped later.

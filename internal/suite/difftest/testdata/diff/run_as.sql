@@ -514,7 +514,9 @@ create function trap.wrapped_rows() returns setof text stable language sql begin
 create materialized view trap.peeked as select trap.peek() with no data;
 create materialized view trap.peeked_rows as select * from trap.peek_rows() with no data;
 create view trap.peeking as select trap.peek(), * from trap.peek_rows();
--- @each try = select trap.wrapped() | select * from trap.wrapped_rows() | refresh materialized view trap.peeked | refresh materialized view trap.peeked_rows | table trap.peeking
+create table trap.ruled (n int);
+create rule peeks as on insert to trap.ruled do instead select trap.peek();
+-- @each try = insert into trap.ruled values (1) | select trap.wrapped() | select * from trap.wrapped_rows() | refresh materialized view trap.peeked | refresh materialized view trap.peeked_rows | table trap.peeking
 do $$ begin execute '{try}'; exception when others then raise notice '%', sqlerrm; end $$;
 reset role;
 -- The caller of a SECURITY DEFINER function does not choose the path of its index builds.
