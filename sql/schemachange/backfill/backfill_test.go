@@ -187,10 +187,11 @@ func TestDuplicates(t *testing.T) {
 func TestVerify(t *testing.T) {
 	h := newHost(t)
 	ctx, span := t.Context(), h.t.IndexSpan(h.ix)
+	const marker = "\x02" // of a key column with a value
 	u := uniqueKeys{overflow: true}
 	for _, k := range []string{"a", "b"} {
 		require.True(t, u.add([]byte(k)))
-		require.NoError(t, h.txn.Put(ctx, append(slices.Clone(span.Start), k...), nil))
+		require.NoError(t, h.txn.Put(ctx, append(slices.Clone(span.Start), marker+k...), nil))
 	}
 	require.NoError(t, u.verify(ctx, h, h.t, h.ix))
 	require.True(t, u.add([]byte("a")))
