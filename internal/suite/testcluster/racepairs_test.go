@@ -88,6 +88,8 @@ func TestPastSchemaRaces(t *testing.T) {
 			{"ALTER TYPE pair DROP ATTRIBUTE y", "CREATE INDEX ON typed (c)"},
 			{"ALTER TABLE t DROP CONSTRAINT t_pkey CASCADE", "CREATE VIEW fresh3 AS SELECT id, v FROM t GROUP BY id"},
 			{"CREATE TABLE fresh3 (); DROP TABLE fresh3; DROP TYPE mood CASCADE", "CREATE VIEW fresh3 AS SELECT NULL::mood AS m"},
+			{"DROP TABLE typed CASCADE", "ALTER TYPE pair ADD ATTRIBUTE c core CASCADE"},
+			{"ALTER TABLE base RENAME id TO key; ALTER TABLE heir NO INHERIT base", "ALTER TABLE base ADD CHECK (v < 5)"},
 			{"DROP TABLE u; CREATE TABLE u ()", "GRANT SELECT ON u TO idle"},
 			{"CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p", "CREATE TABLE fresh (LIKE w)"},
 			{"DROP VIEW w CASCADE; CREATE VIEW w AS SELECT id, v FROM p", "CREATE OR REPLACE VIEW w AS SELECT id, v, 1 AS n FROM p"},

@@ -107,6 +107,26 @@ func (nz *normalizer) fold(e expr.Expr) expr.Expr {
 	return e
 }
 
+// foldIndexes folds the expressions and predicates of a relation's indexes, so that they match those of the query. It calls no user-defined
+// function, because the statement may not use the index at all.
+func (nz *normalizer) foldIndexes(r *plan.Relation) {
+	fold := func(e expr.Expr) expr.Expr {
+		if e == nil || expr.Has(e, expr.CallsUserCode) {
+			return e
+		}
+		if folded, _, err := expr.Fold(nz.cfg.Eval, e); err == nil {
+			return folded
+		}
+		return e
+	}
+	for id, e := range r.IndexPredicates {
+		r.IndexPredicates[id] = fold(e)
+	}
+	for id, keys := range r.IndexExprs {
+		r.IndexExprs[id] = plan.MapAll(keys, fold)
+	}
+}
+
 // split folds conditions, splits conjunctions and drops conditions that are always true.
 func (nz *normalizer) split(conds []expr.Expr) []expr.Expr {
 	var out []expr.Expr

@@ -121,6 +121,7 @@ func Optimize(cfg *Config, l *plan.Logical) (p *plan.Physical, err error) {
 	}
 	for _, r := range l.Meta.Relations {
 		o.est.noteWhole(r)
+		o.rules.foldIndexes(r)
 	}
 	root := o.rules.normalize(l.Root, nil)
 	// Run data-modifying WITH queries first, in the order of the statement, even if their rows are not read.

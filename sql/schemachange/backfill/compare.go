@@ -45,6 +45,9 @@ func CompareIndex(ctx context.Context, h Host, t *catalog.Table, ix *catalog.Ind
 	if err := w.eachEntry(ctx, func() error { return w.lookUp(ctx) }); err != nil {
 		return err
 	}
+	if stored.count == computed.count {
+		return sqlstate.New(sqlstate.IndexCorrupted, "index %q has the values of a row that it does not contain", ix.Name)
+	}
 	return sqlstate.New(sqlstate.IndexCorrupted, "index %q has %d entries instead of %d", ix.Name, stored.count, computed.count)
 }
 
@@ -56,7 +59,9 @@ type checksum struct {
 }
 
 func (c *checksum) add(key, value []byte) {
-	c.count++
+	if !rowenc.IsKeptKey(key) {
+		c.count++
+	}
 	c.sum += maphash.Comparable(c.seed, [2]uint64{maphash.Bytes(c.seed, key), maphash.Bytes(c.seed, value)})
 }
 

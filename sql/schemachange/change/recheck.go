@@ -19,6 +19,8 @@ import (
 // keeps the lock, so the next attempt finds the object unchanged. A statement that has already changed something cannot start over by itself.
 // It continues if the difference is harmless, and otherwise fails like any transaction with a conflict.
 type Attempt struct {
+	// hasLocks means that an earlier attempt has locked a descriptor. A separate transaction of this attempt would wait for that lock forever.
+	hasLocks bool
 	// start is the committed catalog at the start of the attempt. It is nil once the statement has begun to commit in steps, because the catalog
 	// then also differs by the statement's own changes.
 	start *catalog.Snapshot
@@ -43,10 +45,10 @@ func (a *Attempt) Run(x *Txn, changes *catalog.ChangeSet, run func(start *catalo
 	source, database := x.Node.Config.Source, x.Catalog.Path.Database
 	for range attemptsMax {
 		*a = Attempt{start: source.Snapshot(), changes: changes, named: map[catalog.ID]bool{}, authorized: map[catalog.ID]bool{},
-			dependents: map[catalog.ID]uint32{}}
+			dependents: map[catalog.ID]uint32{}, hasLocks: a.hasLocks}
 		changes.Resolved = a.named
 		if err = run(a.start); errors.Is(err, errStartOver) {
-			err = errConflict(x.Catalog.Txn())
+			a.hasLocks, err = true, errConflict(x.Catalog.Txn())
 			continue
 		}
 		// A relation that was dropped during the wait may have a successor with the same name.

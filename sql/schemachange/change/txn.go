@@ -99,7 +99,9 @@ func (x *Txn) InSeparateTxnIfPossible(mode Mode, fn func(*Txn) error) error {
 func (x *Txn) Execute(stmt ast.Statement) error { return x.Node.dispatcher.Execute(x, stmt) }
 
 // MayCommitInSteps reports whether the statement may commit parts of its work separately.
-func (x *Txn) MayCommitInSteps() bool { return !x.Events.Watched && x.Session.Alone() }
+func (x *Txn) MayCommitInSteps() bool {
+	return !x.Events.Watched && x.Session.Alone() && !x.Attempt.hasLocks
+}
 
 // WithoutPosition removes the position from an error, for statements where PostgreSQL reports none.
 func WithoutPosition(err error) error {

@@ -2,6 +2,7 @@ package table
 
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/lists"
 	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/tabledef"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -116,20 +117,20 @@ func (a *Alteration) setType(n *ast.TypeName) error {
 }
 
 // TypedTables returns the tables of a composite type. Without cascade, it returns an error if there are any.
-func TypedTables(x *change.Txn, of *catalog.Type, cascade bool) (tables []catalog.ID, err error) {
-	for t := range catalog.Referring[*catalog.Table](x.Catalog, of.ID) {
-		if t.OfType == of.ID {
-			if !cascade {
-				return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot alter type %q because it is the type of a typed table", of.Name).
-					WithHint("Use ALTER ... CASCADE to alter the typed tables too.")
+func TypedTables(x *change.Txn, of *catalog.Type, cascade bool) ([]catalog.ID, error) {
+	tables, err := x.LockFound(func() (tables []*catalog.Table, _ error) {
+		for t := range catalog.Referring[*catalog.Table](x.Catalog, of.ID) {
+			if t.OfType == of.ID {
+				tables = append(tables, t)
 			}
-			if err := x.RequireChild(t, x.RequireOwner); err != nil {
-				return nil, err
-			}
-			tables = append(tables, t.ID)
 		}
-	}
-	return tables, nil
+		if tables != nil && !cascade {
+			return nil, sqlstate.New(sqlstate.DependentObjectsStillExist, "cannot alter type %q because it is the type of a typed table", of.Name).
+				WithHint("Use ALTER ... CASCADE to alter the typed tables too.")
+		}
+		return tables, x.RequireChildren(tables)
+	})
+	return lists.Map(tables, func(t *catalog.Table) catalog.ID { return t.ID }), err
 }
 
 // AlterTyped repeats an action of ALTER TYPE on the tables of the type.
