@@ -1,6 +1,9 @@
 package change
 
-import "github.com/spanlite/spanlite/sql/catalog"
+import (
+	"github.com/spanlite/spanlite/sql/catalog"
+	"github.com/spanlite/spanlite/sql/sqlstate"
+)
 
 // Edit locks an object as Mutable does, calls edit for a copy, and writes the copy. D must be the type of the object.
 func Edit[D catalog.Descriptor](x *Txn, id catalog.ID, edit func(D) error) error {
@@ -41,13 +44,16 @@ func (x *Txn) UpdateTable(id catalog.ID, update func(*catalog.Table)) error {
 }
 
 // Touch writes an object again, so that it gets the present form of the types and names that it contains. The readers of a view can
-// keep its earlier form, so Touch does not wait for them.
+// keep its earlier form, so Touch does not wait for them. Touch does nothing if the object is dropped during the wait for its lock.
 func (x *Txn) Touch(id catalog.ID) error {
 	lock := x.Mutable
 	if _, isView := x.Catalog.ByID(id).(*catalog.View); isView {
 		lock = x.Lock
 	}
 	d, err := lock(id)
+	if code := sqlstate.CodeOf(err); (code == sqlstate.UndefinedTable || code == sqlstate.UndefinedObject) && x.Catalog.ByID(id) == nil {
+		return nil
+	}
 	if err != nil {
 		return err
 	}
