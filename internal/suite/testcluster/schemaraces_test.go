@@ -71,7 +71,9 @@ func TestChecksAfterWait(t *testing.T) {
 		CREATE TABLE p (id int PRIMARY KEY, v int) PARTITION BY LIST (id); CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1);
 		CREATE TABLE q (id int NOT NULL, v int) PARTITION BY LIST (id); CREATE TABLE free (id int NOT NULL, v int);
 		CREATE TABLE base (id int PRIMARY KEY); CREATE TABLE c (p int REFERENCES p); CREATE TABLE loose (b int);
-		CREATE TYPE one AS (a int); CREATE TABLE of_one OF one;
+		CREATE TYPE one AS (a int); CREATE TABLE of_one OF one; CREATE DOMAIN d AS int; CREATE TABLE of_d (a d);
+		CREATE TABLE large (id int) PARTITION BY LIST (id); CREATE TABLE l1 PARTITION OF large FOR VALUES IN (1); CREATE TABLE l2 PARTITION OF large DEFAULT;
+		CREATE INDEX ON large (id); INSERT INTO large SELECT 1 FROM generate_series(1, 1100);
 		INSERT INTO p VALUES (1); INSERT INTO base VALUES (1); INSERT INTO loose VALUES (1); CREATE INDEX by_b ON loose (b)`
 	cases := []struct{ first, second, code, then string }{
 		{"INSERT INTO c VALUES (1)", "ALTER TABLE p DETACH PARTITION p1 CONCURRENTLY", "23503", "SELECT FROM p"},
@@ -88,6 +90,9 @@ func TestChecksAfterWait(t *testing.T) {
 		{"ALTER TABLE base ADD more int", "ALTER TABLE free INHERIT base", "42804", ""},
 		{"ALTER TABLE base ADD more int", "CREATE TABLE heir () INHERITS (base)", "", "SELECT count(more) FROM heir"},
 		{"DROP TABLE of_one", "ALTER TYPE one ADD ATTRIBUTE b int CASCADE", "", "SELECT (NULL::one).b"},
+		{"DROP TABLE of_d", "ALTER DOMAIN d SET NOT NULL", "", ""},
+		{"DROP TABLE l2", "REINDEX TABLE CONCURRENTLY large", "", ""},
+		{"ALTER TABLE large RENAME TO old", "CREATE INDEX ON large (id DESC)", "42P01", ""},
 		{"DROP INDEX by_b", "COMMENT ON INDEX by_b IS 'x'", "42P01", ""},
 		{"DROP INDEX by_b", "ALTER INDEX by_b SET (fillfactor = 50)", "42P01", ""},
 	}

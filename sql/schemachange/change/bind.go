@@ -166,6 +166,10 @@ func (x *Txn) BindIn(pc *bind.Context, t *catalog.Table, what string, exprs []as
 		case system != "":
 			return nil, sqlstate.New(sqlstate.InvalidColumnReference, "cannot use system column %q in %s", system, in).At(int(exprs[i].Position()))
 		}
+		isLiteral := ast.Is[*ast.Null](exprs[i]) || ast.Is[*ast.String](exprs[i])
+		if c, ok := out[i].(*expr.Const); ok && isLiteral && (what == "check constraints" || what == "index predicates") {
+			out[i] = expr.NewConst(types.Unknown, c.Value) // the select list has made it a text
+		}
 		if x.mode.NoRoutines && CallsRoutines(out[i]) {
 			return nil, ErrNeedsSession
 		}

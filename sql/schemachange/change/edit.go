@@ -51,13 +51,19 @@ func (x *Txn) Touch(id catalog.ID) error {
 		lock = x.Lock
 	}
 	d, err := lock(id)
-	if code := sqlstate.CodeOf(err); (code == sqlstate.UndefinedTable || code == sqlstate.UndefinedObject) && x.Catalog.ByID(id) == nil {
+	if x.WasDropped(id, err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
 	return x.Catalog.Put(x.Ctx, d)
+}
+
+// WasDropped reports whether err means that another transaction has dropped an object while this one waited for its lock.
+func (x *Txn) WasDropped(id catalog.ID, err error) bool {
+	code := sqlstate.CodeOf(err)
+	return (code == sqlstate.UndefinedTable || code == sqlstate.UndefinedObject) && x.Catalog.ByID(id) == nil
 }
 
 // PutNew gives a new object an ID and writes it.

@@ -330,7 +330,9 @@ func validateDomain(x *change.Txn, t *catalog.Type, bad func(types.Row) (string,
 	value := make(types.Row, 1)
 	for _, id := range tables {
 		u, err := x.AtLevel(change.ShareLock).MutableTable(id)
-		if err != nil {
+		if x.WasDropped(id, err) {
+			continue
+		} else if err != nil {
 			return err
 		}
 		checked := func(n catalog.AttNum) bool { return isOver(u.Column(n).Type, t.ID) }

@@ -111,6 +111,12 @@ func defineIndex(x *change.Txn, stmt *ast.CreateIndex) (*catalog.Table, *catalog
 	if t, err = x.MutableTable(t.ID); err != nil {
 		return nil, nil, err
 	}
+	// A statement that has committed the index of a partition cannot start over, so nothing else repeats these checks after the wait.
+	if named, err := tableToIndex(x, stmt); err != nil {
+		return nil, nil, err
+	} else if named.ID != t.ID {
+		return nil, nil, sqlstate.New(sqlstate.SerializationFailure, "table %q was replaced concurrently", named.Name)
+	}
 	ix, err := index.New(x, t, stmt)
 	if err != nil {
 		return nil, nil, err

@@ -165,3 +165,14 @@ create unique index on keyed ((y));
 insert into keyed values (1, 1);
 -- @each target = (x) | (y) | ((x)), x | (x + 0)
 insert into keyed values (1, 1) on conflict ({target}) do update set y = 1 returning *;
+
+-- A bare literal is a condition.
+create table conditioned (id int);
+-- @each literal = null | 'true' | 'f'
+create unique index on conditioned (id) where {literal};
+-- @each literal = null | 't'
+alter table conditioned add check ({literal});
+insert into conditioned values (1);
+insert into conditioned values (1);
+select pg_get_indexdef(indexrelid) from pg_index where indrelid = 'conditioned'::regclass order by 1;
+select pg_get_constraintdef(oid) from pg_constraint where conrelid = 'conditioned'::regclass order by 1;
