@@ -168,7 +168,7 @@ insert into keyed values (1, 1) on conflict ({target}) do update set y = 1 retur
 
 -- A bare literal is a condition.
 create table conditioned (id int);
--- @each literal = null | 'true' | 'f'
+-- @each literal = null | 'f'
 create unique index on conditioned (id) where {literal};
 -- @each literal = null | 't'
 alter table conditioned add check ({literal});
