@@ -95,6 +95,7 @@ alter table narrowed add check (once('create temp table plain (x int primary key
 -- A function below a STABLE one does not run in a subtransaction.
 create function exports() returns bool language plpgsql as $$begin return pg_export_snapshot() is not null; end$$;
 create function exports_below() returns bool stable language plpgsql as $$begin return exports(); end$$;
+-- @direct SERIALIZABLE exports no snapshots
 select exports_below();
 do $$begin perform exports_below(); exception when division_by_zero then null; end$$;
 begin;

@@ -185,6 +185,7 @@ prepare transaction 'notifies';
 begin;
 insert into at_commit values (7, 'select from late_temporary');
 prepare transaction 'reads a temporary table';
+-- @direct PostgreSQL also lists the cursor of a loop in PL/pgSQL
 select name from pg_cursors where name <> '';
 -- A chained transaction does not get the modes of a savepoint that is rolled back.
 begin;
