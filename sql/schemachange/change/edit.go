@@ -51,7 +51,7 @@ func (x *Txn) Touch(id catalog.ID) error {
 		lock = x.Lock
 	}
 	d, err := lock(id)
-	if x.WasDropped(id, err) {
+	if WasDropped(x.Catalog, id, err) {
 		return nil
 	}
 	if err != nil {
@@ -61,9 +61,9 @@ func (x *Txn) Touch(id catalog.ID) error {
 }
 
 // WasDropped reports whether err means that another transaction has dropped an object while this one waited for its lock.
-func (x *Txn) WasDropped(id catalog.ID, err error) bool {
+func WasDropped(objects catalog.Objects, id catalog.ID, err error) bool {
 	code := sqlstate.CodeOf(err)
-	return (code == sqlstate.UndefinedTable || code == sqlstate.UndefinedObject) && x.Catalog.ByID(id) == nil
+	return (code == sqlstate.UndefinedTable || code == sqlstate.UndefinedObject) && objects.ByID(id) == nil
 }
 
 // PutNew gives a new object an ID and writes it.

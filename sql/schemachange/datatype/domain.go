@@ -330,7 +330,7 @@ func validateDomain(x *change.Txn, t *catalog.Type, bad func(types.Row) (string,
 	value := make(types.Row, 1)
 	for _, id := range tables {
 		u, err := x.AtLevel(change.ShareLock).MutableTable(id)
-		if x.WasDropped(id, err) {
+		if change.WasDropped(x.Catalog, id, err) {
 			continue
 		} else if err != nil {
 			return err

@@ -92,7 +92,7 @@ func Reindex(x *change.Txn, stmt *ast.Reindex) error {
 			return err
 		}
 		for _, part := range parts {
-			if err := rebuild(x, part.ID, how, func(*catalog.Index) bool { return true }); err != nil && !(part.ID != t.ID && x.WasDropped(part.ID, err)) {
+			if err := rebuild(x, part.ID, how, func(*catalog.Index) bool { return true }); err != nil && !(part.ID != t.ID && change.WasDropped(x.Catalog, part.ID, err)) {
 				return err
 			}
 		}
@@ -134,7 +134,7 @@ func reindexOne(x *change.Txn, stmt *ast.Reindex, how reindexing) error {
 				wanted = append(wanted, ix.OID)
 			}
 			return slices.Contains(wanted, ix.OID)
-		}); err != nil && !(part.ID != t.ID && x.WasDropped(part.ID, err)) {
+		}); err != nil && !(part.ID != t.ID && change.WasDropped(x.Catalog, part.ID, err)) {
 			return err
 		}
 	}
