@@ -218,7 +218,8 @@ func printsWithCatalog(t *types.T) bool {
 func constrained(t *types.T) bool { return t.ContainsFunc((*types.T).HasConstraints) }
 
 // castIsStable reports whether a cast depends on settings or on the catalog. This is so for casts between text and types for times, money, enums or
-// object names, and for casts between types with and without a time zone.
+// object names, and for casts between types with and without a time zone. Two exceptions are immutable: the text of a time of day, and
+// casts between arrays and vectors.
 func castIsStable(from, to *types.T) bool {
 	switch {
 	case from.Elem != nil && to.Elem != nil:

@@ -110,21 +110,26 @@ func (nz *normalizer) fold(e expr.Expr) expr.Expr {
 // foldIndexes folds the expressions and predicates of a relation's indexes, so that they match those of the query. It calls no user-defined
 // function, because the statement may not use the index at all.
 func (nz *normalizer) foldIndexes(r *plan.Relation) {
-	fold := func(e expr.Expr) expr.Expr {
-		if e == nil || expr.Has(e, expr.CallsUserCode) {
-			return e
-		}
+	for id, e := range r.IndexPredicates {
+		r.IndexPredicates[id] = nz.foldBuiltins(e)
+	}
+	for id, keys := range r.IndexExprs {
+		r.IndexExprs[id] = plan.MapAll(keys, nz.foldBuiltins)
+	}
+}
+
+// foldBuiltins folds the parts of e that call no user-defined code. e may be nil.
+func (nz *normalizer) foldBuiltins(e expr.Expr) expr.Expr {
+	switch {
+	case e == nil:
+	case !expr.Has(e, expr.CallsUserCode):
 		if folded, _, err := expr.Fold(nz.cfg.Eval, e); err == nil {
 			return folded
 		}
-		return e
+	case len(e.Children()) > 0:
+		return e.WithChildren(plan.MapAll(e.Children(), nz.foldBuiltins))
 	}
-	for id, e := range r.IndexPredicates {
-		r.IndexPredicates[id] = fold(e)
-	}
-	for id, keys := range r.IndexExprs {
-		r.IndexExprs[id] = plan.MapAll(keys, fold)
-	}
+	return e
 }
 
 // split folds conditions, splits conjunctions and drops conditions that are always true.
