@@ -35,7 +35,11 @@
 //   - I15. Not local: it relates the reads of one replica to the writes of another. The simulator checks the reads.
 package invariant
 
-import "fmt"
+import (
+	"fmt"
+	"os"
+	"runtime/debug"
+)
 
 // Violation is the value with which Check and Failf panic.
 type Violation struct{ Message string }
@@ -53,5 +57,16 @@ func Failf(format string, args ...any) {
 func Check(ok bool, format string, args ...any) {
 	if !ok {
 		Failf(format, args...)
+	}
+}
+
+// ExitOnPanic ends the process if the goroutine panics, even if a caller would recover. It must be deferred.
+//
+// SQL sessions recover from panics, and call the local store on their own goroutines. A request that panics there keeps its latches, so
+// the node would hang instead of failing over.
+func ExitOnPanic() {
+	if p := recover(); p != nil {
+		fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", p, debug.Stack())
+		os.Exit(2) // as the runtime does
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/invariant"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/kv/liveness"
 	"github.com/spanlite/spanlite/kv/placement"
@@ -363,8 +364,9 @@ const (
 	bigWrite        = 64 << 10
 )
 
-// Send executes a batch in the range b.RangeID, or in b.Ranges. See kv.Sender.
+// Send executes a batch in the range b.RangeID, or in b.Ranges. See kv.Sender. A panic ends the process.
 func (s *Store) Send(ctx context.Context, b *kv.Batch) error {
+	defer invariant.ExitOnPanic()
 	if len(b.Ranges) > 0 {
 		if b.OnePhaseCommit() != nil {
 			return s.commitJointly(ctx, b)
