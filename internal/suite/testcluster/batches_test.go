@@ -102,6 +102,8 @@ const batchSchema = `
 	CREATE TABLE d (c int REFERENCES c ON DELETE CASCADE ON UPDATE CASCADE, n int, p int REFERENCES p, PRIMARY KEY (c, n));
 	CREATE TABLE log (n serial, id int);
 	CREATE INDEX ON c (a); CREATE INDEX ON c (b); CREATE INDEX ON c (up); CREATE INDEX ON d (p);
+	CREATE FUNCTION same(n int) RETURNS int IMMUTABLE RETURN n;
+	CREATE INDEX ON p (same(code), v); CREATE INDEX ON c (same(a), same(b)) WHERE same(b) > 5; CREATE INDEX ON d (same(c));
 	CREATE FUNCTION log() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO log (id) VALUES (new.id); RETURN NULL; END';
 	CREATE TRIGGER log AFTER INSERT OR UPDATE ON p FOR EACH ROW EXECUTE FUNCTION log()`
 
@@ -164,5 +166,6 @@ func TestBatchesChangeNoResult(t *testing.T) {
 			both(`SELECT ARRAY(SELECT p::text FROM p ORDER BY id), ARRAY(SELECT c::text FROM c ORDER BY id),
 				ARRAY(SELECT d::text FROM d ORDER BY c, n), (SELECT md5(array_agg(id ORDER BY n)::text) FROM log)`)
 		}
+		require.Empty(t, verify(t.Context(), t, c))
 	})
 }

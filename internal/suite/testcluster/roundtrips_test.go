@@ -48,6 +48,13 @@ const roundTripSchema = `
 	INSERT INTO parent SELECT generate_series(1, 30);
 	INSERT INTO child SELECT g, g / 100 FROM generate_series(100, 3099) g;
 	INSERT INTO grandchild SELECT g, g FROM generate_series(100, 3099) g;
+	CREATE FUNCTION same(n int) RETURNS int IMMUTABLE RETURN n;
+	CREATE TABLE shelf (id int PRIMARY KEY);
+	CREATE TABLE book (id int PRIMARY KEY, shelf int REFERENCES shelf ON DELETE CASCADE, v int);
+	CREATE INDEX ON book (shelf);
+	CREATE INDEX ON book (same(v));
+	INSERT INTO shelf SELECT generate_series(100, 399);
+	INSERT INTO book SELECT g, g, g FROM generate_series(100, 399) g;
 	INSERT INTO team SELECT generate_series(1, 400);
 	INSERT INTO player SELECT g, g FROM generate_series(1, 400) g`
 
@@ -98,6 +105,9 @@ var roundTripCases = []struct {
 	{"100 rows with an audit trigger", "INSERT INTO audited SELECT g, 0 FROM $rows", 5, 5},
 	{"DELETE that cascades to 100 children, each with a child", "DELETE FROM parent WHERE id = #", 7, 7},
 	{"DELETE of 100 rows with SET NULL and NO ACTION", "DELETE FROM team WHERE id BETWEEN #00 AND #99", 6, 6},
+	{"UPDATE of 100 rows with kept values", "UPDATE book SET v = v + 1 WHERE id BETWEEN #00 AND #99", 4, 4},
+	{"100 rows with kept values ON CONFLICT", "INSERT INTO book SELECT g FROM $rows ON CONFLICT (id) DO UPDATE SET v = book.v + 1", 4, 4},
+	{"DELETE that cascades to 100 rows with kept values", "DELETE FROM shelf WHERE id BETWEEN #00 AND #99", 6, 6},
 	{"a transaction of an ORM", `BEGIN; SELECT * FROM account WHERE id = #; INSERT INTO numbered (v) VALUES (#) RETURNING id;
 		INSERT INTO sale VALUES (-#, -#, #, #); UPDATE account SET v = v + 1 WHERE id = #; SELECT * FROM product WHERE id = #; COMMIT`, 8, 7},
 	{"REPEATABLE READ with one SELECT", "BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT * FROM account WHERE id = #; COMMIT", 3, 1},

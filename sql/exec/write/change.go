@@ -64,7 +64,7 @@ func (c *change) event() catalog.TriggerType {
 // moves reports whether the row goes to another partition.
 func (c *change) moves() bool { return c.from != nil && c.to != nil && c.from != c.to }
 
-// replaced returns the stored row that the new row replaces in its own table, if there is one.
+// replaced returns the old row, unless it is in another table or was already removed.
 func (c *change) replaced() rowImage {
 	if c.moves() || c.vacated {
 		return rowImage{}

@@ -12,9 +12,6 @@ import (
 // updateKeys replaces the entries of old in inverted index i by those of row. Either may be missing. Entries that both rows have
 // are not written.
 func (w *writer) updateKeys(i int, old, row rowImage) error {
-	if !w.t.Indexes[i].State.WritesInserts() {
-		row = rowImage{}
-	}
 	was, err := w.keyEntries(i, old)
 	if err != nil {
 		return err
@@ -94,9 +91,6 @@ func (w *writer) updateSideEntries(i int, old, row rowImage) error {
 	x := &w.t.Indexes[i]
 	if !x.HasTrees() {
 		return nil
-	}
-	if !x.State.WritesInserts() {
-		row = rowImage{}
 	}
 	was, _, err := w.sideEntries(i, old)
 	if err != nil {

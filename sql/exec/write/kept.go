@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/spanlite/spanlite/kv/hlc"
+	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/exec/run"
@@ -111,46 +112,102 @@ func (c *change) needsKept() bool {
 //
 // Only a writer of the row or a build of the index writes them, and the statement has locked the row. So the newest values belong to the old
 // row. While the index is being built, readKept also locks the keys. The build could otherwise add entries that this writer does not remove.
-func (r *State) readKept(changes ...*change) error {
-	var complete, incomplete keptReads
+func (r *State) readKept(changes ...*change) (err error) {
+	var reads keptReads
 	for _, c := range changes {
 		w := c.from.w
 		if w.noneKept == nil || c.oldKept != nil {
 			continue
 		}
-		c.oldKept = slices.Clone(w.noneKept)
-		for i := range w.t.Indexes {
-			switch x := &w.t.Indexes[i]; {
-			case !maintainsKept(x):
-			case x.State.Readable():
-				complete.add(w.codec.KeptKey(x, c.key), x, &c.oldKept[i])
-			default:
-				incomplete.add(w.codec.KeptKey(x, c.key), x, &c.oldKept[i])
-			}
+		if c.oldKept, err = w.prefetchedKept(c.key); err != nil {
+			return err
+		}
+		if c.oldKept == nil {
+			c.oldKept = reads.addRow(w, c.key)
 		}
 	}
-	if err := complete.run(r, txn.Locking{}); err != nil {
-		return err
-	}
-	return incomplete.run(r, txn.ForUpdate)
+	return reads.run(r)
 }
 
-// keptReads lists the keys of kept values, with the index and the destination of each.
-type keptReads struct {
+// prefetchedKept returns the kept values of a row that the prefetch has locked, or nil if the caller must read them. Upserts and the actions of
+// foreign keys write one row at a time. So the first call reads the values of all such rows of the table.
+func (w *writer) prefetchedKept(rowKey []byte) ([]keptValues, error) {
+	r, p := w.r, &w.r.prefetch
+	unchanged := func(i int) bool { return p.answers(i, lockFor(false)) && p.Reads[i].Found && p.uses[i] != keyWritten }
+	own := p.Find(rowKey)
+	if w.incomplete || !unchanged(own) || !r.prefetchValid() {
+		return nil, nil
+	}
+	if kept, asked := p.kept[own]; asked {
+		return kept, nil
+	}
+	var reads keptReads
+	found := map[int][]keptValues{}
+	for i := range p.uses {
+		key := p.Reads[i].Key
+		if _, asked := p.kept[i]; !asked && unchanged(i) && bytes.HasPrefix(key, rowKey[:keys.IndexPrefixLen]) {
+			found[i] = reads.addRow(w, key)
+		}
+	}
+	if err := reads.run(r); err != nil {
+		return nil, err
+	}
+	if p.kept == nil {
+		p.kept = make(map[int][]keptValues, len(found))
+	}
+	fits := p.Charge(r.Mem, len(reads.complete.keys), reads.complete.bytes)
+	for i, kept := range found {
+		if p.kept[i] = nil; fits {
+			p.kept[i] = kept
+		}
+	}
+	return found[own], nil
+}
+
+// keptReads collects the reads of kept values, separately for complete indexes and for those that are being built.
+type keptReads struct{ complete, incomplete keptRound }
+
+// addRow adds the reads for a row of w. It returns their destination, which run fills.
+func (k *keptReads) addRow(w *writer, rowKey []byte) []keptValues {
+	kept := slices.Clone(w.noneKept)
+	for i := range w.t.Indexes {
+		switch x := &w.t.Indexes[i]; {
+		case !maintainsKept(x):
+		case x.State.Readable():
+			k.complete.add(w.codec.KeptKey(x, rowKey), x, &kept[i])
+		default:
+			k.incomplete.add(w.codec.KeptKey(x, rowKey), x, &kept[i])
+		}
+	}
+	return kept
+}
+
+func (k *keptReads) run(r *State) error {
+	if err := k.complete.run(r, txn.Locking{}); err != nil {
+		return err
+	}
+	return k.incomplete.run(r, txn.ForUpdate)
+}
+
+// keptRound lists the keys of one request, with the index and the destination of each.
+type keptRound struct {
 	keys    [][]byte
 	indexes []*catalog.Index
 	into    []*keptValues
+	// bytes is the size of the values that run has read.
+	bytes int
 }
 
-func (k *keptReads) add(key []byte, x *catalog.Index, into *keptValues) {
+func (k *keptRound) add(key []byte, x *catalog.Index, into *keptValues) {
 	k.keys, k.indexes, k.into = append(k.keys, key), append(k.indexes, x), append(k.into, into)
 }
 
-func (k *keptReads) run(r *State, lock txn.Locking) error {
+func (k *keptRound) run(r *State, lock txn.Locking) error {
 	if k.keys == nil {
 		return nil
 	}
 	return r.WithWrites().AtNewest().GetMany(r.Ctx, k.keys, lock, func(i int, kept []byte, _ hlc.Timestamp) (err error) {
+		k.bytes += len(kept)
 		if kept != nil {
 			k.into[i].values, err = rowenc.DecodeKept(k.indexes[i], kept)
 		}
@@ -188,9 +245,6 @@ func (r *State) readKeptOfBatch(changes []change) error {
 // updateKept replaces the kept values of old in index i by those of row, whose key is w.key.
 func (w *writer) updateKept(i int, old rowImage, oldKey []byte, row rowImage) error {
 	x := &w.t.Indexes[i]
-	if !x.State.WritesInserts() {
-		row = rowImage{}
-	}
 	values, err := w.indexedValues(i, row, nil)
 	had := old.row != nil && old.kept[i].values != nil
 	stays := old.row != nil && values != nil && bytes.Equal(oldKey, w.key)

@@ -21,6 +21,8 @@ type prefetch struct {
 	uses []readUse
 	// lastUsed lists the reads that the current row has used first.
 	lastUsed []int
+	// kept has the kept values of the rows of some reads (prefetchedKept). An element is nil if the memory was short.
+	kept map[int][]keptValues
 	// others is the number of writes by functions and triggers at the first fetch. A further one may have changed any key.
 	others int
 	// stopped means that the rest of the batch must do without a prefetch.

@@ -10,9 +10,6 @@ import (
 // updateVector replaces the entry of old in vector index i by that of row. Either may be missing.
 func (w *writer) updateVector(i int, old, row rowImage) error {
 	x := &w.t.Indexes[i]
-	if !x.State.WritesInserts() {
-		row = rowImage{}
-	}
 	if w.vectors == nil {
 		w.vectors = make([]*vectorindex.Writer, len(w.t.Indexes))
 	}

@@ -296,6 +296,9 @@ func (w *writer) replace(was rowImage, stored types.Row, oldKey []byte, now rowI
 // updateIndex is the part of replace for index i.
 func (w *writer) updateIndex(i int, old rowImage, oldKey []byte, now rowImage) error {
 	x := &w.t.Indexes[i]
+	if !x.State.WritesInserts() {
+		now = rowImage{}
+	}
 	if maintainsKept(x) {
 		if err := w.updateKept(i, old, oldKey, now); err != nil {
 			return err
