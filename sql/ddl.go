@@ -41,6 +41,8 @@ type ddl struct {
 	portals   *portals
 	definer   system.Definer
 	advisory  *advisory.Locks
+	// privatePaths is nil, except in the sessions of Server.Verify.
+	privatePaths privatePaths
 
 	// Each statement has a copy with the following fields. arguments are the parameters and variables that the query of CREATE TABLE AS
 	// can use. filled is the number of rows that it has inserted, or nil.
@@ -422,13 +424,13 @@ func (d *ddl) Within(schema *catalog.Schema, fn func() error) error {
 func (d *ddl) Maintain(owner catalog.ID, fn func() error) error {
 	s, settings := d.state, change.MaintenanceSettings
 	switch {
-	case s.Args.Maintenance:
-		path, err := s.PrivatePath(owner)
+	case d.privatePaths != nil:
+		path, err := d.privatePaths.of(s.Ctx, s.Catalog(), owner)
 		if err != nil {
 			return err
 		}
 		settings = []catalog.Param{{Name: "search_path", Value: path}}
-	case s.Limits&session.FixedRole == 0 && d.Catalog().Rights().HasRightsOf(s.UserID, owner):
+	case !s.Args.Maintenance && s.Limits&session.FixedRole == 0 && d.Catalog().Rights().HasRightsOf(s.UserID, owner):
 		return s.Maintain(owner, fn)
 	}
 	return s.Maintain(owner, func() error { return d.With(settings, fn) })

@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/extension/amcheck"
+	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/schemachange/maintain"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -22,7 +23,7 @@ type Verdict struct {
 	Tables int
 	// Problems has a line for each constraint or index that is violated or could not be verified.
 	Problems []string
-	// Skipped has a line for each one whose functions use a name that session.State.PrivatePath does not find. This shows no damage.
+	// Skipped has a line for each one whose functions use a name outside of the owner's private search path. This shows no damage.
 	Skipped []string
 }
 
@@ -57,6 +58,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 	if err := s.state.OpenPast(cmp.Or(srv.cfg.Catalog.Site().At, srv.cfg.DB.Now()), false); err != nil {
 		return err
 	}
+	s.ddl.privatePaths = privatePaths{}
 	coll := s.state.Catalog()
 	for t := range catalog.TablesInRanges(coll, s.state.Database) {
 		for _, problem := range maintain.Verify(s.state.Ctx, srv.cfg.Schema.Node, s.ddl.session(), t) {
@@ -78,6 +80,48 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 		v.Tables++
 	}
 	return nil
+}
+
+// privatePaths caches the search path for the code of each role. It is valid for one snapshot of one database.
+//
+// The check runs the functions of a table as the table's owner. If Eve could put her own lower(text) into the search path, she would
+// run code as that owner. So the path has pg_catalog, and then the owner's schema and public if they are private.
+type privatePaths map[catalog.ID]string
+
+func (p privatePaths) of(ctx context.Context, coll *catalog.Collection, owner catalog.ID) (string, error) {
+	if path, ok := p[owner]; ok {
+		return path, nil
+	}
+	path := catalog.PgCatalogName
+	for _, name := range []string{coll.Rights().RoleName(owner), "public"} {
+		schema, err := coll.LookupSchema(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		if schema != nil && isPrivate(coll, schema, owner) {
+			path += ", " + quote.Ident(name)
+		}
+	}
+	p[owner] = path
+	return path, nil
+}
+
+// isPrivate reports whether a schema and all its objects belong to roles with the rights of owner. The grants do not matter. The check
+// sees no later objects, and a role keeps its objects when it loses CREATE.
+func isPrivate(coll *catalog.Collection, schema *catalog.Schema, owner catalog.ID) bool {
+	trusted := func(h *catalog.Header) bool {
+		role := h.OwnerID()
+		if db := coll.CurrentDatabase(); role == catalog.RoleDatabaseOwner && db != nil {
+			role = db.OwnerID()
+		}
+		return coll.Rights().HasRightsOf(role, owner)
+	}
+	for d := range catalog.Referring[catalog.Descriptor](coll, schema.ID) {
+		if h := d.Head(); h.Schema == schema.ID && !trusted(h) {
+			return false
+		}
+	}
+	return trusted(schema.Head())
 }
 
 var _ amcheck.Session = (*Session)(nil)

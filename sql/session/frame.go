@@ -2,12 +2,10 @@ package session
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
-	"github.com/spanlite/spanlite/sql/quote"
 	"github.com/spanlite/spanlite/sql/settings"
 	"github.com/spanlite/spanlite/sql/sqlstate"
 )
@@ -147,29 +145,6 @@ func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 // Maintain runs the code of an object, such as an index expression, as the object's owner and in a security-restricted operation.
 func (s *State) Maintain(owner catalog.ID, fn func() error) error {
 	return s.Within(s.WithRole(owner, Restricted, s.Frame), nil, fn)
-}
-
-// PrivatePath returns a search path for the code of owner. It has pg_catalog, the owner's schema and public. It omits a schema in which other
-// roles can create objects, because they could overload a name.
-func (s *State) PrivatePath(owner catalog.ID) (string, error) {
-	coll, path := s.Catalog(), []string{catalog.PgCatalogName}
-	trusted := func(role catalog.ID) bool {
-		if db := coll.CurrentDatabase(); role == catalog.RoleDatabaseOwner && db != nil {
-			role = db.OwnerID()
-		}
-		return coll.Rights().HasRightsOf(role, owner)
-	}
-	admitsOthers := func(g catalog.Grant) bool { return g.Privileges&catalog.PrivCreate != 0 && !trusted(g.Grantee) }
-	for _, name := range []string{coll.Rights().RoleName(owner), "public"} {
-		schema, err := coll.LookupSchema(s.Ctx, name)
-		if err != nil {
-			return "", err
-		}
-		if schema != nil && trusted(schema.OwnerID()) && !slices.ContainsFunc(schema.Grants, admitsOthers) {
-			path = append(path, quote.Ident(name))
-		}
-	}
-	return strings.Join(path, ", "), nil
 }
 
 // RunsUserCode reports whether user-defined functions and the CHECK constraints of domains may run. A superuser turns them off to load

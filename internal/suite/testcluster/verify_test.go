@@ -74,3 +74,30 @@ func TestVerifyFindsPlantedFaults(t *testing.T) {
 		require.Contains(t, strings.Join(verify(ctx, t, c), "\n"), k.problem, k.setUp)
 	}
 }
+
+// TestVerifyTrustsNoStranger leaves an object of another role in public, where the function of a constraint would find it. The check must skip
+// the constraint. The stranger's code would otherwise run as the table's owner, and here it would report a violation.
+func TestVerifyTrustsNoStranger(t *testing.T) {
+	ctx := t.Context()
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
+	s := connectTo(t, c, 1, "defaultdb")
+	defer s.Close(ctx)
+	exec(t, s, `create role bob; create role eve; create schema app authorization bob; set role bob; set search_path = app;
+		create function helper(int) returns int return $1; create view lookup as select 1 as n; create domain number as int;
+		create operator ### (function = helper, rightarg = int);
+		create function f(i int) returns int language plpgsql immutable as 'begin return 1; end';
+		create table t (n int check (f(n) > 0)); insert into t values (1); reset role; reset search_path`)
+	for _, k := range []struct{ call, leftover string }{
+		{"helper(i)", "create function helper(int) returns int return -1"},
+		{"(select n from lookup)", "create view lookup as select -1 as n; grant select on lookup to bob"},
+		{"i::number", "create domain number as int check (false)"},
+		{"### i", "create operator ### (function = int4um, rightarg = int)"},
+	} {
+		exec(t, s, "create or replace function app.f(i int) returns int language plpgsql immutable as 'begin return "+k.call+"; end'")
+		exec(t, s, "grant create on schema public to eve; set role eve; "+k.leftover+"; reset role; revoke create on schema public from eve")
+		require.Empty(t, verify(ctx, t, c), k.leftover)
+		exec(t, s, "reassign owned by eve to bob")
+		require.Len(t, verify(ctx, t, c), 1, "the owner's own object counts: %s", k.leftover)
+		exec(t, s, "drop schema public cascade; create schema public; grant usage on schema public to public")
+	}
+}
