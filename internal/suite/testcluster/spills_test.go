@@ -143,6 +143,38 @@ func TestCascadeAfterSpill(t *testing.T) {
 	})
 }
 
+// TestNoActionAfterSpill checks that the removed keys share their round trips, although the statement can no longer read its own writes locally.
+func TestNoActionAfterSpill(t *testing.T) {
+	for _, k := range []struct{ child, statement string }{
+		{"(id int REFERENCES t)", "DELETE FROM t"},
+		{"(id int UNIQUE REFERENCES t)", "UPDATE t SET id = -id"},
+		{"(id int REFERENCES t (code) INITIALLY DEFERRED)", "DELETE FROM t"},
+		{"(id int REFERENCES t) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF child DEFAULT", "DELETE FROM t"},
+	} {
+		Simulate(t, func(t *testing.T) {
+			c, writer, _, id := startSpilling(t)
+			exec(t, writer, "DROP TABLE child; CREATE TABLE child "+k.child)
+			exec(t, writer, "SET spanlite.write_buffer_keys = 500; SET spanlite.remote_execution = off")
+			separate(c, func(int, int) time.Duration { return time.Millisecond })
+			moveLease(t, c, id, 3)
+			require.Less(t, durationOf(t, writer, k.statement), 300*time.Millisecond, "virtual time of %v", k)
+		})
+	}
+}
+
+// TestReferenceAfterEarlySearch lets an action add a reference to a key for which the search has found none. It also restores the key, so nothing fails.
+func TestReferenceAfterEarlySearch(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
+		exec(t, s, `CREATE TABLE p (id int PRIMARY KEY); INSERT INTO p VALUES (1), (2);
+			CREATE TABLE c (id int REFERENCES p); CREATE INDEX ON c (id); CREATE TABLE other (id int REFERENCES p ON DELETE CASCADE); INSERT INTO other VALUES (1);
+			CREATE FUNCTION again() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO p VALUES (2); INSERT INTO c VALUES (2); RETURN old; END';
+			CREATE TRIGGER again BEFORE DELETE ON other FOR EACH ROW EXECUTE FUNCTION again()`)
+		exec(t, s, "DELETE FROM p")
+		require.Equal(t, "[[2]]", fmt.Sprint(exec(t, s, "SELECT id FROM p JOIN c USING (id)")))
+	})
+}
+
 func TestSizeAfterRollbackTo(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		_, s, _, _ := startSpilling(t)

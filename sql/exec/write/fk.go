@@ -439,13 +439,18 @@ func (q *constraintQueue) writerFor(a fkAction, id catalog.ID, routed bool) (*wr
 func (q *constraintQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.ForeignKey, values []types.Datum, replaced bool) error {
 	parent := a.w.Table
 	sought := values
+	keyExists := func() (bool, error) {
+		return q.hasKey(&fkCheck{related: a.w.Related, fk: fk, values: values}, parent)
+	}
+	// The search for the key needs a round trip if the transaction has spilled. It comes last if it probably does not matter.
+	keyLast := replaced && !fk.Period && (child.Partitioned() || q.batch.seemsUnreferenced())
 	if fk.Period {
 		var err error
 		if sought, err = q.lostPeriod(a, fk, values); sought == nil || err != nil {
 			return err
 		}
-	} else if replaced {
-		if found, err := q.hasKey(&fkCheck{related: a.w.Related, fk: fk, values: values}, parent); found || err != nil {
+	} else if replaced && !keyLast {
+		if found, err := keyExists(); found || err != nil {
 			return err
 		}
 	}
@@ -456,18 +461,29 @@ func (q *constraintQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.F
 	if fk = child.ForeignKeyByOID(fk.OID); fk == nil || child.Partitioned() {
 		return nil // the transaction has dropped the foreign key, or each partition has its own action
 	}
-	return q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func() {}, func(_, _ []byte) error {
-		from, fk := declared(a.w.Related, child, fk)
-		e := sqlstate.New(sqlstate.ForeignKeyViolation,
-			"update or delete on table %q violates foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
-		what := "is still referenced from table \"" + from.Name + "\"."
-		if !replaced {
-			e = sqlstate.New(sqlstate.RestrictViolation,
-				"update or delete on table %q violates RESTRICT setting of foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
-			what = "is referenced from table \"" + from.Name + "\"."
-		}
-		return tableError(q.r, from, q.r.withKey(e, parent, fk.RefColumns, q.keyText(parent, fk.RefColumns, values), what, "Key "+what), "", fk.Name)
+	referenced := false
+	err = q.eachReference(parent, child, fk, sought, kv.LockKeyShare, 1, func() {}, func(_, _ []byte) error {
+		referenced = true
+		return nil
 	})
+	if !referenced || err != nil {
+		return err
+	}
+	if keyLast {
+		if found, err := keyExists(); found || err != nil {
+			return err
+		}
+	}
+	from, fk := declared(a.w.Related, child, fk)
+	e := sqlstate.New(sqlstate.ForeignKeyViolation,
+		"update or delete on table %q violates foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
+	what := "is still referenced from table \"" + from.Name + "\"."
+	if !replaced {
+		e = sqlstate.New(sqlstate.RestrictViolation,
+			"update or delete on table %q violates RESTRICT setting of foreign key constraint %q on table %q", parent.Name, fk.Name, from.Name)
+		what = "is referenced from table \"" + from.Name + "\"."
+	}
+	return tableError(q.r, from, q.r.withKey(e, parent, fk.RefColumns, q.keyText(parent, fk.RefColumns, values), what, "Key "+what), "", fk.Name)
 }
 
 // changeRows deletes or updates the rows that refer to a removed key.

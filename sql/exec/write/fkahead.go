@@ -71,6 +71,11 @@ func (b *actionBatch) like(i int) bool {
 	return a.w == other.w && a.in == other.in && (a.updated == nil) == (other.updated == nil)
 }
 
+// seemsUnreferenced reports whether an early search has found no rows for the running action. The page may be outdated.
+func (b *actionBatch) seemsUnreferenced() bool {
+	return b.pages != nil && b.pages[b.at].span.Start != nil && len(b.pages[b.at].rowKeys) == 0
+}
+
 // pageAhead returns the first page of the running action's search, which begins at prefix. It returns false if the page has not been
 // read in advance. firstOnly says that the action needs only one row. x is nil if no index serves the search.
 func (q *constraintQueue) pageAhead(child *catalog.Table, fk *catalog.ForeignKey, x *catalog.Index, prefix []byte, firstOnly bool) (referencePage, bool, error) {
