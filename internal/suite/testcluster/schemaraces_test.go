@@ -115,6 +115,27 @@ func TestChecksAfterWait(t *testing.T) {
 	})
 }
 
+// TestLostRoleDuringWait revokes a role from a user whose schema change waits. The statement must restart at once.
+func TestLostRoleDuringWait(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c := cluster.Start(t, cluster.Options{Nodes: 1})
+		one, two, admin := connect(t, c, 1), connect(t, c, 1), connect(t, c, 1)
+		exec(t, one, `CREATE ROLE m; CREATE ROLE other; GRANT CREATE ON SCHEMA public TO m;
+			CREATE TABLE t (id int PRIMARY KEY, v int); INSERT INTO t SELECT g, g FROM generate_series(1, 1100) g; ALTER TABLE t OWNER TO m`)
+		exec(t, two, "SET ROLE m")
+		for _, text := range []string{"ALTER TABLE t ADD CHECK (v > 0)", "ALTER TABLE t ADD UNIQUE (v)", "REINDEX TABLE CONCURRENTLY t"} {
+			exec(t, admin, "GRANT other TO m")
+			exec(t, one, "BEGIN; LOCK t")
+			second := background(t, two, text)
+			exec(t, admin, "REVOKE other FROM m")
+			exec(t, one, "COMMIT")
+			start := time.Now()
+			require.Empty(t, second(), text)
+			require.Less(t, time.Since(start), 2*time.Second, text) // virtual time
+		}
+	})
+}
+
 // TestCascadeToDroppedObject lets DROP ... CASCADE wait for a transaction that drops a dependent object.
 func TestCascadeToDroppedObject(t *testing.T) {
 	const setup = `CREATE SCHEMA s; CREATE TYPE s.e AS ENUM (); CREATE TABLE s.base (id int PRIMARY KEY);

@@ -274,7 +274,9 @@ func withoutIndexes(x *change.Txn, made []*ast.CreateIndex, cause error) error {
 		drop.Names = append(drop.Names, ast.ObjectName{Pos: ast.NoPos, Schema: ix.Table.Schema, Name: ix.Name})
 	}
 	if err := x.Node.Transact(ctx, x.Session, func(y *change.Txn) error { return DropIndexes(y, drop) }); err != nil {
-		x.Node.Log.Warn("a failed CREATE INDEX has left indexes on some partitions; drop them with DROP INDEX", "error", err)
+		const left = "a failed CREATE INDEX has left indexes on some partitions; drop them with DROP INDEX"
+		x.Node.Log.Warn(left, "error", err)
+		x.Warning(sqlstate.CodeOf(err), left)
 	}
 	return cause
 }
