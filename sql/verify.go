@@ -23,7 +23,7 @@ type Verdict struct {
 	Tables int
 	// Problems has a line for each constraint or index that is violated or could not be verified.
 	Problems []string
-	// Skipped has a line for each one whose functions use a name outside of the owner's private search path. This shows no damage.
+	// Skipped has a line for each one whose functions use a name outside of the owner's private search path, or lack a privilege. This shows no damage.
 	Skipped []string
 }
 
@@ -70,8 +70,12 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 			if e.Detail != "" {
 				line += ". " + e.Detail
 			}
+			// A function can find another operator than it did for the writer, and then reports damage that does not exist.
+			if path, ok := s.ddl.privatePaths[t.OwnerID()]; ok && usesFunctions(coll, t) {
+				line += fmt.Sprintf(" (functions ran with the search path %s)", path)
+			}
 			switch e.Code {
-			case sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject:
+			case sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject, sqlstate.InsufficientPrivilege:
 				v.Skipped = append(v.Skipped, line)
 			default:
 				v.Problems = append(v.Problems, line)
@@ -80,6 +84,14 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 		v.Tables++
 	}
 	return nil
+}
+
+// usesFunctions reports whether the definition of a table names a user-defined function.
+func usesFunctions(coll *catalog.Collection, t *catalog.Table) bool {
+	return slices.ContainsFunc(catalog.References(t), func(id catalog.ID) bool {
+		_, ok := coll.ByID(id).(*catalog.Function)
+		return ok
+	})
 }
 
 // privatePaths caches the search path for the code of each role. It is valid for one snapshot of one database.

@@ -59,7 +59,7 @@ see 'spanlite doctor', which reads no data.`,
 				failed = append(failed, fmt.Errorf("the constraints and indexes were not verified: %w", err))
 			}
 			for _, skipped := range verdict.Skipped {
-				fmt.Printf("skipped, because a function needs another search path: %s\n", skipped)
+				fmt.Printf("skipped, because a function needs another search path or a privilege: %s\n", skipped)
 			}
 			for _, problem := range verdict.Problems {
 				failed = append(failed, errors.New(problem))

@@ -101,3 +101,33 @@ func TestVerifyTrustsNoStranger(t *testing.T) {
 		exec(t, s, "drop schema public cascade; create schema public; grant usage on schema public to public")
 	}
 }
+
+// TestVerifyRunsDomainAsItsOwner lets the owner of a domain add a constraint that fails if it runs as another role.
+func TestVerifyRunsDomainAsItsOwner(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
+	s := connectTo(t, c, 1, "defaultdb")
+	defer s.Close(t.Context())
+	exec(t, s, `create role eve; create schema eve authorization eve; set role eve; create domain d as int; reset role;
+		create table t (n eve.d); insert into t values (1); set role eve;
+		create function f(int) returns bool language plpgsql as $$begin return current_user = 'eve'; end$$;
+		alter domain d add check (f(value))`)
+	require.Empty(t, verify(t.Context(), t, c))
+	exec(t, s, "create or replace function f(int) returns bool language plpgsql as $$begin return current_user <> 'eve'; end$$")
+	require.Len(t, verify(t.Context(), t, c), 1)
+}
+
+// TestVerifyOfIntactTables checks functions that cannot run as they did for the writer.
+func TestVerifyOfIntactTables(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
+	s := connectTo(t, c, 1, "defaultdb")
+	defer s.Close(t.Context())
+	exec(t, s, `create role bob; create schema closed; create function closed.ok() returns bool return true;
+		create function ok() returns bool language plpgsql as 'begin return closed.ok(); end';
+		create table t (n int check (ok())); insert into t values (1); alter table t owner to bob`)
+	require.Empty(t, verify(t.Context(), t, c), "a missing privilege is no damage")
+	exec(t, s, `create extension citext; create function is_admin(citext) returns bool language plpgsql as $$begin return $1 = 'admin'; end$$;
+		create table u (name citext check (is_admin(name))); insert into u values ('ADMIN')`)
+	require.Contains(t, strings.Join(verify(t.Context(), t, c), ""), "functions ran with the search path pg_catalog")
+	exec(t, s, "alter function is_admin set search_path = public")
+	require.Empty(t, verify(t.Context(), t, c))
+}
