@@ -102,7 +102,7 @@ reach the new one.`,
 				warn("the old primary is not fenced: if it still runs, it accepts writes until it reaches this cluster; stop its nodes, or keep clients away")
 			}
 			if !s.Origin.Planned {
-				warn("replication slots and change feeds cannot continue: create them again; backup schedules begin again with a full backup")
+				warn("replication slots and change feeds cannot continue: create them again; only the schedules in spanlite_backup_schedules continue, each with a full backup")
 			}
 			return nil
 		}),
