@@ -3,6 +3,7 @@ package sql
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/extension/amcheck"
 	"github.com/spanlite/spanlite/sql/quote"
+	"github.com/spanlite/spanlite/sql/schemachange/change"
 	"github.com/spanlite/spanlite/sql/schemachange/maintain"
 	"github.com/spanlite/spanlite/sql/session"
 	"github.com/spanlite/spanlite/sql/sqlstate"
@@ -23,7 +25,7 @@ type Verdict struct {
 	Tables int
 	// Problems has a line for each constraint or index that is violated or could not be verified.
 	Problems []string
-	// Skipped has a line for each one whose functions use a name outside of the owner's private search path, or lack a privilege. This shows no damage.
+	// Skipped has a line for each constraint or index whose functions need another search path or a privilege. It may or may not be intact.
 	Skipped []string
 }
 
@@ -70,14 +72,15 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 			if e.Detail != "" {
 				line += ". " + e.Detail
 			}
-			// A function can find another operator than it did for the writer, and then reports damage that does not exist.
-			if path, ok := s.ddl.privatePaths[t.OwnerID()]; ok && usesFunctions(coll, t) {
-				line += fmt.Sprintf(" (functions ran with the search path %s)", path)
+			unproven := slices.Contains(unevaluated, e.Code)
+			if f, ok := errors.AsType[*change.FunctionError](problem); ok {
+				path := s.ddl.privatePaths[f.Role]
+				line += fmt.Sprintf(" (functions ran with the search path %s)", path.text)
+				unproven = unproven || path.lacksSchema
 			}
-			switch e.Code {
-			case sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject, sqlstate.InsufficientPrivilege:
+			if unproven {
 				v.Skipped = append(v.Skipped, line)
-			default:
+			} else {
 				v.Problems = append(v.Problems, line)
 			}
 		}
@@ -86,40 +89,45 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 	return nil
 }
 
-// usesFunctions reports whether the definition of a table names a user-defined function.
-func usesFunctions(coll *catalog.Collection, t *catalog.Table) bool {
-	return slices.ContainsFunc(catalog.References(t), func(id catalog.ID) bool {
-		_, ok := coll.ByID(id).(*catalog.Function)
-		return ok
-	})
-}
+// unevaluated has the errors of a function that needs another search path or a privilege.
+var unevaluated = []sqlstate.Code{sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject, sqlstate.InsufficientPrivilege}
 
 // privatePaths caches the search path for the code of each role. It is valid for one snapshot of one database.
 //
 // The check runs the functions of a table as the table's owner. If Eve could put her own lower(text) into the search path, she would
 // run code as that owner. So the path has pg_catalog, and then the owner's schema and public if they are private.
-type privatePaths map[catalog.ID]string
+type privatePaths map[catalog.ID]privatePath
+
+type privatePath struct {
+	text string
+	// lacksSchema means that a schema of the default path exists, but is not private.
+	lacksSchema bool
+}
 
 func (p privatePaths) of(ctx context.Context, coll *catalog.Collection, owner catalog.ID) (string, error) {
 	if path, ok := p[owner]; ok {
-		return path, nil
+		return path.text, nil
 	}
-	path := catalog.PgCatalogName
+	path := privatePath{text: catalog.PgCatalogName}
 	for _, name := range []string{coll.Rights().RoleName(owner), "public"} {
 		schema, err := coll.LookupSchema(ctx, name)
 		if err != nil {
 			return "", err
 		}
-		if schema != nil && isPrivate(coll, schema, owner) {
-			path += ", " + quote.Ident(name)
+		switch {
+		case schema == nil:
+		case isPrivate(coll, schema, owner):
+			path.text += ", " + quote.Ident(name)
+		default:
+			path.lacksSchema = true
 		}
 	}
 	p[owner] = path
-	return path, nil
+	return path.text, nil
 }
 
-// isPrivate reports whether a schema and all its objects belong to roles with the rights of owner. The grants do not matter. The check
-// sees no later objects, and a role keeps its objects when it loses CREATE.
+// isPrivate reports whether a schema and all its objects belong to roles with the rights of owner. Grants do not matter. A role keeps
+// its objects after it loses CREATE, and the check's snapshot hides the objects that are created later.
 func isPrivate(coll *catalog.Collection, schema *catalog.Schema, owner catalog.ID) bool {
 	trusted := func(h *catalog.Header) bool {
 		role := h.OwnerID()

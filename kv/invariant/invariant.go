@@ -37,7 +37,6 @@ package invariant
 
 import (
 	"fmt"
-	"os"
 	"runtime/debug"
 )
 
@@ -66,7 +65,9 @@ func Check(ok bool, format string, args ...any) {
 // the node would hang instead of failing over.
 func ExitOnPanic() {
 	if p := recover(); p != nil {
-		fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", p, debug.Stack())
-		os.Exit(2) // as the runtime does
+		// Unlike os.Exit, a panic also reaches the file of debug.SetCrashOutput. The new goroutine inherits the label of a job.
+		report := fmt.Sprintf("%v\n\n%s", p, debug.Stack())
+		go func() { panic(report) }()
+		select {}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"runtime/debug"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -20,7 +22,10 @@ func (panickingFilter) Begin()                 { panic("planted bug") }
 // TestPanicEndsProcess sends a request that panics from a goroutine that recovers, as an SQL session does.
 func TestPanicEndsProcess(t *testing.T) {
 	const variable = "SPANLITE_TEST_PANIC"
-	if os.Getenv(variable) != "" {
+	if path := os.Getenv(variable); path != "" {
+		report, err := os.Create(path)
+		require.NoError(t, err)
+		require.NoError(t, debug.SetCrashOutput(report, debug.CrashOptions{}))
 		n, _ := newCluster(t, 1).leaderOf(tkey(1))
 		defer func() { _ = recover() }()
 		scan := kv.Op{Kind: kv.OpScan, Key: tkey(1), EndKey: tkey(2), Filter: panickingFilter{}}
@@ -28,8 +33,11 @@ func TestPanicEndsProcess(t *testing.T) {
 		return
 	}
 	child := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestPanicEndsProcess$", "-test.timeout=1m")
-	child.Env = append(os.Environ(), variable+"=1")
-	out, _ := child.CombinedOutput()
-	require.Contains(t, string(out), "panic: planted bug")
-	require.Equal(t, 2, child.ProcessState.ExitCode())
+	path := filepath.Join(t.TempDir(), "crash.txt")
+	child.Env = append(os.Environ(), variable+"="+path)
+	require.Error(t, child.Run())
+	report, err := os.ReadFile(path)
+	require.NoError(t, err)
+	require.Contains(t, string(report), "panic: planted bug")
+	require.Contains(t, string(report), "panickingFilter.Begin", "the report has the original stack")
 }

@@ -162,7 +162,8 @@ func TestNoActionAfterSpill(t *testing.T) {
 	}
 }
 
-// TestReferenceAfterEarlySearch lets an action add a reference to a key for which the search has found none. It also restores the key, so nothing fails.
+// TestReferenceAfterEarlySearch lets a trigger insert a deleted key again, with a reference, after the early search has found none.
+// The DELETE must succeed.
 func TestReferenceAfterEarlySearch(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)

@@ -16,12 +16,16 @@ import (
 // verify returns the problems that 'spanlite debug check' finds in the rows.
 func verify(ctx context.Context, t *testing.T, c *cluster.Cluster) []string {
 	t.Helper()
-	var v sql.Verdict
+	return verdict(ctx, t, c).Problems
+}
+
+func verdict(ctx context.Context, t *testing.T, c *cluster.Cluster) (v sql.Verdict) {
+	t.Helper()
 	require.NoError(t, Admin(c, 1, func(a *admin.Client) (err error) {
 		v, err = a.Verify(ctx)
 		return err
 	}))
-	return v.Problems
+	return v
 }
 
 // connectTo opens a session with the default settings.
@@ -95,10 +99,13 @@ func TestVerifyTrustsNoStranger(t *testing.T) {
 	} {
 		exec(t, s, "create or replace function app.f(i int) returns int language plpgsql immutable as 'begin return "+k.call+"; end'")
 		exec(t, s, "grant create on schema public to eve; set role eve; "+k.leftover+"; reset role; revoke create on schema public from eve")
-		require.Empty(t, verify(ctx, t, c), k.leftover)
+		v := verdict(ctx, t, c)
+		require.Empty(t, v.Problems, k.leftover)
+		require.Len(t, v.Skipped, 1, k.leftover)
+		require.Contains(t, v.Skipped[0], "does not exist", k.leftover)
 		exec(t, s, "reassign owned by eve to bob")
 		require.Len(t, verify(ctx, t, c), 1, "the owner's own object counts: %s", k.leftover)
-		exec(t, s, "drop schema public cascade; create schema public; grant usage on schema public to public")
+		exec(t, s, "drop schema public cascade; create schema public authorization bob; grant usage on schema public to public")
 	}
 }
 
@@ -108,26 +115,38 @@ func TestVerifyRunsDomainAsItsOwner(t *testing.T) {
 	s := connectTo(t, c, 1, "defaultdb")
 	defer s.Close(t.Context())
 	exec(t, s, `create role eve; create schema eve authorization eve; set role eve; create domain d as int; reset role;
-		create table t (n eve.d); insert into t values (1); set role eve;
+		create table eve.t (n eve.d); insert into eve.t values (1); set role eve;
 		create function f(int) returns bool language plpgsql as $$begin return current_user = 'eve'; end$$;
 		alter domain d add check (f(value))`)
-	require.Empty(t, verify(t.Context(), t, c))
-	exec(t, s, "create or replace function f(int) returns bool language plpgsql as $$begin return current_user <> 'eve'; end$$")
-	require.Len(t, verify(t.Context(), t, c), 1)
+	require.Equal(t, sql.Verdict{Tables: 1}, verdict(t.Context(), t, c))
+
+	// A constraint that cannot be evaluated must not hide the violation of another.
+	exec(t, s, `create function g(int) returns bool language plpgsql as 'begin return true; end'; alter domain d add constraint later check (g(value));
+		create or replace function f(int) returns bool language plpgsql as 'begin raise insufficient_privilege; end';
+		create or replace function g(int) returns bool language plpgsql as 'begin return false; end';
+		reset role; drop schema public`)
+	v := verdict(t.Context(), t, c)
+	require.Len(t, v.Skipped, 1)
+	require.Contains(t, strings.Join(v.Problems, ""), `violates check constraint "later"`)
 }
 
-// TestVerifyOfIntactTables checks functions that cannot run as they did for the writer.
-func TestVerifyOfIntactTables(t *testing.T) {
+// TestVerifyRaisesNoFalseAlarm checks intact tables whose functions cannot run as they did for the writer.
+func TestVerifyRaisesNoFalseAlarm(t *testing.T) {
 	c := cluster.Start(t, cluster.Options{Nodes: 1})
 	s := connectTo(t, c, 1, "defaultdb")
 	defer s.Close(t.Context())
 	exec(t, s, `create role bob; create schema closed; create function closed.ok() returns bool return true;
 		create function ok() returns bool language plpgsql as 'begin return closed.ok(); end';
-		create table t (n int check (ok())); insert into t values (1); alter table t owner to bob`)
-	require.Empty(t, verify(t.Context(), t, c), "a missing privilege is no damage")
-	exec(t, s, `create extension citext; create function is_admin(citext) returns bool language plpgsql as $$begin return $1 = 'admin'; end$$;
-		create table u (name citext check (is_admin(name))); insert into u values ('ADMIN')`)
-	require.Contains(t, strings.Join(verify(t.Context(), t, c), ""), "functions ran with the search path pg_catalog")
+		create table t (n int check (ok())); insert into t values (1); alter table t owner to bob;
+		create extension citext; create function is_admin(citext) returns bool immutable language plpgsql as $$begin return $1 = 'admin'; end$$;
+		create table u (name citext check (is_admin(name)), id int unique); create index on u (is_admin(name)); insert into u values ('ADMIN')`)
+	v := verdict(t.Context(), t, c)
+	require.Empty(t, v.Problems)
+	require.Len(t, v.Skipped, 3, "Bob lacks a privilege, and his table keeps public out of root's search path")
+
+	exec(t, s, "set session_replication_role = replica; alter table u add up int references u (id); update u set up = 9")
+	require.Len(t, verify(t.Context(), t, c), 1, "a constraint without functions still counts")
+
 	exec(t, s, "alter function is_admin set search_path = public")
-	require.Empty(t, verify(t.Context(), t, c))
+	require.Len(t, verdict(t.Context(), t, c).Skipped, 1)
 }

@@ -442,7 +442,8 @@ func (q *constraintQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.F
 	keyExists := func() (bool, error) {
 		return q.hasKey(&fkCheck{related: a.w.Related, fk: fk, values: values}, parent)
 	}
-	// The search for the key needs a round trip if the transaction has spilled. It comes last if it probably does not matter.
+	// NO ACTION allows the removal if the key exists again. After a spill, this lookup costs a round trip for each key. So if the early
+	// search has found no reference, the lookup waits until one turns up. A partitioned table needs none, because each partition has its own action.
 	keyLast := replaced && !fk.Period && (child.Partitioned() || q.batch.seemsUnreferenced())
 	if fk.Period {
 		var err error

@@ -130,7 +130,7 @@ func (r *State) readKept(changes ...*change) (err error) {
 }
 
 // prefetchedKept returns the kept values of a row that the prefetch has locked, or nil if the caller must read them. Upserts and the actions of
-// foreign keys write one row at a time. So the first call reads the values of all such rows of the table.
+// foreign keys write one row at a time. So one call also reads the values of the following rows of the table.
 func (w *writer) prefetchedKept(rowKey []byte) ([]keptValues, error) {
 	r, p := w.r, &w.r.prefetch
 	unchanged := func(i int) bool { return p.answers(i, lockFor(false)) && p.Reads[i].Found && p.uses[i] != keyWritten }
@@ -141,9 +141,12 @@ func (w *writer) prefetchedKept(rowKey []byte) ([]keptValues, error) {
 	if kept, asked := p.kept[own]; asked {
 		return kept, nil
 	}
+	if p.HeldBytes >= run.EarlyBytesMax {
+		return nil, nil
+	}
 	var reads keptReads
 	found := map[int][]keptValues{}
-	for i := range p.uses {
+	for i := own; i < len(p.uses) && len(found) < queueRows; i++ {
 		key := p.Reads[i].Key
 		if _, asked := p.kept[i]; !asked && unchanged(i) && bytes.HasPrefix(key, rowKey[:keys.IndexPrefixLen]) {
 			found[i] = reads.addRow(w, key)
@@ -157,9 +160,10 @@ func (w *writer) prefetchedKept(rowKey []byte) ([]keptValues, error) {
 	}
 	fits := p.Charge(r.Mem, len(reads.complete.keys), reads.complete.bytes)
 	for i, kept := range found {
-		if p.kept[i] = nil; fits {
-			p.kept[i] = kept
+		if !fits {
+			kept = nil
 		}
+		p.kept[i] = kept
 	}
 	return found[own], nil
 }

@@ -328,7 +328,7 @@ func (w *writer) updateEntry(i int, old, row rowImage) error {
 	if err != nil || same && bytes.Equal(was.value, now.value) {
 		return err
 	}
-	removes, inserts := was.key != nil, now.key != nil && x.State.WritesInserts()
+	removes, inserts := was.key != nil, now.key != nil
 	if was.exclusive && !x.State.Readable() {
 		if removes, err = w.ownsEntry(i, was.key, was.value); err != nil || same && !removes {
 			return err // the index build will report the duplicate, if the other row still exists then

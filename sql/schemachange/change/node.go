@@ -207,7 +207,7 @@ type Environment interface {
 	// SessionUserID returns the role that SESSION_USER stands for.
 	SessionUserID() catalog.ID
 	// Maintain calls fn as the owner of a table and in a security-restricted operation, because fn runs the owner's code.
-	// MaintenanceSettings apply unless the client has the owner's rights. The check of a cluster adds schemas that only the owner controls.
+	// MaintenanceSettings apply unless the client has the owner's rights. `debug check` also searches the owner's private schemas (sql/verify.go).
 	// Restricted reports whether the session is in such an operation.
 	Maintain(owner catalog.ID, fn func() error) error
 	Restricted() bool

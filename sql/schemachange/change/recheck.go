@@ -35,9 +35,9 @@ type Attempt struct {
 // errStartOver makes Attempt.Run run the statement again.
 var errStartOver = errors.New("change: an object of the statement has changed during the wait for its lock")
 
-// errRestart makes Attempt.Run fail with a conflict of the session's transaction. A separate transaction must not report the conflict
-// itself, because it would retry against the same Attempt.start until it gives up.
-var errRestart = errors.New("change: the statement cannot continue after the wait for a lock")
+// errSessionConflict makes Attempt.Run report a conflict of the session's transaction. A kv.RetryError would only restart the
+// current separate transaction, which would fail the same comparison until its retries end.
+var errSessionConflict = errors.New("change: the statement cannot continue after the wait for a lock")
 
 // attemptsMax limits how often a statement starts over.
 const attemptsMax = 50
@@ -54,7 +54,7 @@ func (a *Attempt) Run(x *Txn, changes *catalog.ChangeSet, run func(start *catalo
 		if err = run(a.start); errors.Is(err, errStartOver) {
 			a.hasLocks, err = true, errConflict(x.Catalog.Txn())
 			continue
-		} else if errors.Is(err, errRestart) {
+		} else if errors.Is(err, errSessionConflict) {
 			return errConflict(x.Catalog.Txn())
 		}
 		// A relation that was dropped during the wait may have a successor with the same name.
@@ -97,7 +97,7 @@ func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
 	present := x.Node.Config.Source.Snapshot()
 	for _, role := range []catalog.ID{x.Session.Login, x.Session.SessionUserID(), x.Session.UserID()} {
 		if catalog.HasLostRights(role, a.start, present) {
-			return errRestart
+			return errSessionConflict
 		}
 	}
 	was, is := a.start.ByID(id), present.ByID(id)
@@ -110,7 +110,7 @@ func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
 	case a.mayStartOver():
 		return errStartOver
 	case mayBeFree:
-		return errRestart
+		return errSessionConflict
 	case is == nil:
 		return nil // the caller finds that the object is missing
 	}
@@ -118,7 +118,7 @@ func (a *Attempt) Recheck(x *Txn, id catalog.ID) error {
 	keepsName := sameName(old, now) && !a.renamesIndex(was, is)
 	keepsRights := x.Owns(now) || old.Owner == now.Owner && slices.Equal(old.Grants, now.Grants)
 	if a.named[id] && !keepsName || a.authorized[id] && !keepsRights {
-		return errRestart
+		return errSessionConflict
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (a *Attempt) RequireSameNames(x *Txn, objects []catalog.Dependency) error {
 	now := x.Node.Config.Source.Snapshot()
 	for _, o := range objects {
 		if was, is := a.start.ByID(o.ID), now.ByID(o.ID); was != nil && (is == nil || !sameName(was.Head(), is.Head())) {
-			return errRestart
+			return errSessionConflict
 		}
 	}
 	return nil

@@ -34,9 +34,10 @@ func (h snapshotRows) Txn() catalog.Txn { return h.RowHost.Txn().AtSnapshot() }
 
 // VerifyIndex is like Verify for one secondary index.
 func VerifyIndex(ctx context.Context, e *change.Node, s *change.Session, t *catalog.Table, ix *catalog.Index) error {
-	return s.Maintain(t.OwnerID(), func() error {
+	err := s.Maintain(t.OwnerID(), func() error {
 		return backfill.CompareIndex(ctx, snapshotRows{e.NewTxn(ctx, s, s.Catalog()).Rows()}, t, ix)
 	})
+	return change.NoteFunctions(s.Catalog(), t.OwnerID(), err, ix)
 }
 
 // VerifyRows is like Verify without the indexes.
@@ -46,9 +47,10 @@ func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catal
 	}
 	x := e.NewTxn(ctx, s, s.Catalog())
 	h := snapshotRows{x.Rows()}
-	verify := func(fn func() error) {
+	// evaluated has the definitions whose expressions fn evaluates.
+	verify := func(fn func() error, evaluated ...any) {
 		if err := s.Maintain(t.OwnerID(), fn); err != nil {
-			problems = append(problems, err)
+			problems = append(problems, change.NoteFunctions(x.Catalog, t.OwnerID(), err, evaluated...))
 		}
 	}
 	notNull := backfill.Conditions{NameRow: true}
@@ -68,16 +70,20 @@ func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catal
 				return err
 			}
 			return backfill.Validate(ctx, h, t, &backfill.Conditions{Checks: []backfill.Check{{Name: k.Name, Cond: bound[0]}}, NameRow: true})
-		})
+		}, &k)
 	}
-	verify(func() error { return datatype.VerifyDomains(x, h.Txn(), t) })
+	problems = append(problems, datatype.VerifyDomains(x, h.Txn(), t)...)
 	for i := range t.ForeignKeys {
 		if fk := &t.ForeignKeys[i]; !fk.NotValid {
 			verify(func() error { return backfill.ValidateForeignKey(ctx, h, t, fk) })
 		}
 	}
 	if parent := x.Catalog.Table(t.Parent); parent != nil && parent.Partitioned() {
-		verify(func() error { return table.VerifyBounds(x, parent, t, t) })
+		var keys []any
+		for up := parent; up != nil; up = x.Catalog.Table(up.Parent) {
+			keys = append(keys, &up.Partitioning.Keys)
+		}
+		verify(func() error { return table.VerifyBounds(x, parent, t, t) }, keys...)
 	}
 	return problems
 }
