@@ -162,6 +162,25 @@ func TestNoActionAfterSpill(t *testing.T) {
 	}
 }
 
+// TestDeferredChecksAfterSpill checks that deferred foreign keys read their rows together, and skip those that have changed since.
+func TestDeferredChecksAfterSpill(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, writer, _, id := startSpilling(t)
+		exec(t, writer, `DROP TABLE child; CREATE TABLE child (id int PRIMARY KEY, a int REFERENCES t INITIALLY DEFERRED, b int REFERENCES t INITIALLY DEFERRED);
+			SET spanlite.write_buffer_keys = 500; SET spanlite.remote_execution = off`)
+		separate(c, func(int, int) time.Duration { return time.Millisecond })
+		moveLease(t, c, id, 3)
+		moveLease(t, c, splitBefore(t, c, "child"), 3)
+		const fill = `BEGIN; INSERT INTO child SELECT g, g, 1001 - g FROM generate_series(1, 1200) g;
+			UPDATE child SET a = 1, b = 1 WHERE id BETWEEN 1001 AND 1100; DELETE FROM child WHERE id > `
+		exec(t, writer, fill+"1101")
+		_, err := writer.Exec(t.Context(), "COMMIT")
+		require.Equal(t, `Key (a)=(1101) is not present in table "t".`, Detail(err))
+		exec(t, writer, fill+"1100")
+		require.Less(t, durationOf(t, writer, "COMMIT"), 300*time.Millisecond, "virtual time")
+	})
+}
+
 // TestReferenceAfterEarlySearch lets a trigger insert a deleted key again, with a reference, after the early search has found none.
 // The DELETE must succeed.
 func TestReferenceAfterEarlySearch(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/spanlite/spanlite/kv/hlc"
 	"github.com/spanlite/spanlite/kv/keys"
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
@@ -185,33 +186,69 @@ func (u *uniqueCheck) of() *catalog.Index { return &u.w.Table.Indexes[u.index] }
 // isVoid reports whether all rows of a check have been deleted, or have other values by now. It removes the leading ones from c.
 // A deferred check is also void if its key has been dropped.
 func (q *constraintQueue) isVoid(c *fkCheck) (bool, error) {
-	if coll := q.r.Virtual.Catalog; q.r.late && coll != nil && coll.HasChanges() {
-		if t := coll.Table(c.table.ID); t != nil && t.ForeignKeyByOID(c.fk.OID) == nil {
-			return true, nil
-		}
+	if q.isDropped(c) {
+		return true, nil
 	}
-	row := make(types.Row, len(c.table.Columns))
-rows:
 	for ; len(c.rowKeys) > 0; c.rowKeys = c.rowKeys[1:] {
-		key := c.rowKeys[0]
-		value, ok, err := q.r.WithWrites().Get(q.r.Ctx, key, txn.Locking{})
-		if err != nil {
+		value, ok, err := q.r.WithWrites().Get(q.r.Ctx, c.rowKeys[0], txn.Locking{})
+		if ok && err == nil {
+			ok, err = q.firstRowRefers(c, value)
+		}
+		if ok || err != nil {
 			return false, err
 		}
-		if !ok {
-			continue
-		}
-		if err := q.r.DecodeKeys(c.table, row, key, value, oneOf(c.fk.Columns)); err != nil {
-			return false, err
-		}
-		for i, n := range c.fk.Columns {
-			if differ(row[c.table.MustOrdinal(n)], c.values[i]) {
-				continue rows
-			}
-		}
-		return false, nil
 	}
 	return c.rowKeys != nil, nil
+}
+
+// isDropped reports whether the transaction has dropped the foreign key of a deferred check.
+func (q *constraintQueue) isDropped(c *fkCheck) bool {
+	coll := q.r.Virtual.Catalog
+	if !q.r.late || coll == nil || !coll.HasChanges() {
+		return false
+	}
+	t := coll.Table(c.table.ID)
+	return t != nil && t.ForeignKeyByOID(c.fk.OID) == nil
+}
+
+// firstRowRefers reports whether the first row of a check still has its values. value is the stored row.
+func (q *constraintQueue) firstRowRefers(c *fkCheck, value []byte) (bool, error) {
+	row := make(types.Row, len(c.table.Columns))
+	if err := q.r.DecodeKeys(c.table, row, c.rowKeys[0], value, oneOf(c.fk.Columns)); err != nil {
+		return false, err
+	}
+	for i, n := range c.fk.Columns {
+		if differ(row[c.table.MustOrdinal(n)], c.values[i]) {
+			return false, nil
+		}
+	}
+	return true, nil
+}
+
+// findLive does the first step of isVoid for the late checks of a batch, in one round. Each would otherwise need a round trip once the
+// transaction has spilled. The result has the checks that are certainly not void.
+func (q *constraintQueue) findLive(checks []fkCheck) (map[*fkCheck]bool, error) {
+	var late []*fkCheck
+	var rowKeys [][]byte
+	for i := range checks {
+		if c := &checks[i]; c.late && len(c.rowKeys) > 0 && !q.isDropped(c) {
+			late, rowKeys = append(late, c), append(rowKeys, c.rowKeys[0])
+		}
+	}
+	if len(late) < 2 {
+		return nil, nil
+	}
+	live := make(map[*fkCheck]bool, len(late))
+	return live, q.r.WithWrites().GetMany(q.r.Ctx, rowKeys, txn.Locking{}, func(i int, value []byte, _ hlc.Timestamp) (err error) {
+		c := late[i]
+		if value != nil {
+			live[c], err = q.firstRowRefers(c, value)
+		}
+		if !live[c] {
+			c.rowKeys = c.rowKeys[1:]
+		}
+		return err
+	})
 }
 
 // checkIndexes checks the exclusion constraints and the deferrable unique constraints for a written row, or queues the checks. It

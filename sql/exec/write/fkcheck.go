@@ -55,11 +55,15 @@ type fkProbe struct {
 
 // verify checks that the referenced rows exist, and locks them.
 func (q *constraintQueue) verify(checks []fkCheck) error {
+	live, err := q.findLive(checks)
+	if err != nil {
+		return err
+	}
 	probes := make([]fkProbe, 0, len(checks))
 	var later error // it counts only if the earlier checks pass
 	for i := 0; i < len(checks) && later == nil; i++ {
 		c, void := &checks[i], false
-		if c.late {
+		if c.late && !live[c] {
 			if void, later = q.isVoid(c); void || later != nil {
 				continue
 			}
