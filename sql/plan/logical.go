@@ -43,8 +43,10 @@ type Logical struct {
 	Uses []catalog.ID
 	// ReadOnly says that the statement neither writes nor locks.
 	ReadOnly bool
-	// AsOf is the expression of AS OF SYSTEM TIME.
-	AsOf expr.Expr
+	// AsOf is the expression of AS OF SYSTEM TIME. AsOfInEffect means that the transaction was opened for this clause. Otherwise, the
+	// statement would read at another time, and must not run.
+	AsOf         expr.Expr
+	AsOfInEffect bool
 }
 
 // ResultColumn describes a result column, as in the protocol's RowDescription message.

@@ -69,7 +69,11 @@ func (pa *Past) Begin(q *ast.Select) error {
 	if err != nil {
 		return err
 	}
-	return pa.state.OpenPast(ts, true)
+	if err := pa.state.OpenPast(ts, true); err != nil {
+		return err
+	}
+	pa.state.Txn.AsOfClause = q.AsOf
+	return nil
 }
 
 // Timestamp evaluates the time in AS OF SYSTEM TIME: a timestamp, or an interval that is added to the current time.
@@ -160,6 +164,7 @@ func (pa *Past) Within(q *ast.Select, fn func() error) error {
 		return err
 	}
 	defer past.close()
+	past.txn.AsOfClause = q.AsOf
 	return past.run(fn)
 }
 

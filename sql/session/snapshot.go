@@ -252,7 +252,7 @@ func (s *State) DropPast() {
 	s.Txn.KV.Rollback(s.Ctx)
 	s.Txn.Catalog.Release()
 	s.Txn.KV.Close()
-	s.Txn.KV, s.Txn.Catalog, s.Txn.AsOf, s.Txn.AnyReplica = nil, nil, 0, false
+	s.Txn.KV, s.Txn.Catalog, s.Txn.AsOf, s.Txn.AsOfClause, s.Txn.AnyReplica = nil, nil, 0, nil, false
 }
 
 // PastTimestamp returns the timestamp for the value of AS OF SYSTEM TIME at a position in the statement.

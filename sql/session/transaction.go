@@ -63,6 +63,8 @@ type Txn struct {
 	Savepoints []Savepoint
 	// AsOf is the timestamp of AS OF SYSTEM TIME, or 0.
 	AsOf hlc.Timestamp
+	// AsOfClause is the clause that has given AsOf, if it belongs to a query.
+	AsOfClause ast.Expr
 	// AnyReplica says that the nearest replica may serve the reads at AsOf.
 	AnyReplica bool
 	// Deferred contains the checks that run at the end of the transaction.
@@ -350,7 +352,7 @@ func (s *State) SetSiblings(ids []kv.TxnID) {
 // ResetTxn forgets a transaction that has ended. It keeps the modes, which AND CHAIN needs.
 func (s *State) ResetTxn() {
 	t := &s.Txn
-	t.KV, t.Catalog, t.AsOf, t.AnyReplica, t.freshness.onStandby = nil, nil, 0, false, false
+	t.KV, t.Catalog, t.AsOf, t.AsOfClause, t.AnyReplica, t.freshness.onStandby = nil, nil, 0, nil, false, false
 	t.Block, t.Implicit.EndsWithStatement, t.Reading, t.Started, t.Date = BlockNone, false, false, time.Time{}, time.Time{}
 	t.Statements, t.Queried, t.Defined, t.Savepoints = 0, false, false, t.Savepoints[:0]
 	t.Deferred.Reset()

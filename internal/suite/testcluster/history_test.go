@@ -222,6 +222,25 @@ func TestStalenessNeedsPermission(t *testing.T) {
 	})
 }
 
+// TestSecondTimeInPast checks that a transaction in the past refuses a query with its own time. It would read at the time of the transaction.
+func TestSecondTimeInPast(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
+		const query = "SELECT count(*) FROM t AS OF SYSTEM TIME '-2s'"
+		exec(t, s, `CREATE TABLE t (); CREATE FUNCTION static() RETURNS bigint LANGUAGE sql AS $$`+query+`$$;
+			CREATE FUNCTION dynamic() RETURNS bigint LANGUAGE plpgsql AS $f$ DECLARE n bigint; BEGIN EXECUTE $$`+query+`$$ INTO n; RETURN n; END $f$`)
+		time.Sleep(5 * time.Second) // virtual time
+		const begin = "BEGIN AS OF SYSTEM TIME '-1s'; "
+		for _, text := range []string{
+			begin + "SELECT static()", begin + "SELECT dynamic()", begin + "DECLARE c CURSOR FOR " + query, "SELECT dynamic() AS OF SYSTEM TIME '-1s'",
+		} {
+			_, err := s.Exec(t.Context(), text)
+			require.Equal(t, "0A000", SQLState(err), text)
+			exec(t, s, "ROLLBACK")
+		}
+	})
+}
+
 // TestFunctionsOfPastQuery checks that the functions of a lone query with AS OF SYSTEM TIME cannot write, and cannot choose another time.
 func TestFunctionsOfPastQuery(t *testing.T) {
 	Simulate(t, func(t *testing.T) {

@@ -173,6 +173,8 @@ type Context struct {
 	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
 	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
 	OpClass func(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool)
+	// AsOfInEffect is the clause AS OF SYSTEM TIME for which the transaction was opened, or nil.
+	AsOfInEffect ast.Expr
 	// Past plans a query with AS OF SYSTEM TIME whose rows the statement writes. rows returns the result in types of the present
 	// catalog. result describes it for a new table. If Past is nil, such queries are refused.
 	Past func(pc *Context, q *PastQuery) (rows *catalog.Virtual, result []plan.ResultColumn, err error)

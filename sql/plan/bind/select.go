@@ -50,7 +50,7 @@ func (b *binder) bindTopSelect(q *ast.Select, out *plan.Logical) error {
 		if err != nil {
 			return err
 		}
-		out.AsOf = x
+		out.AsOf, out.AsOfInEffect = x, q.AsOf == b.pc.AsOfInEffect
 		present := *q
 		present.AsOf = nil
 		q = &present
