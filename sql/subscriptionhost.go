@@ -10,6 +10,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/exec/write"
 	"github.com/spanlite/spanlite/sql/job"
+	"github.com/spanlite/spanlite/sql/lists"
 	"github.com/spanlite/spanlite/sql/plan/bind"
 	"github.com/spanlite/spanlite/sql/replication/subscription"
 	"github.com/spanlite/spanlite/sql/session"
@@ -115,22 +116,9 @@ func (a *applySession) FireDeferred(tables []*catalog.Table) error {
 }
 
 // applyRole returns the role as which a subscription writes a table. The statement evaluates expressions of the table and of all its
-// partitions. So the role must have no rights that one of their owners lacks.
+// partitions.
 func applyRole(coll *catalog.Collection, t *catalog.Table) catalog.ID {
-	rights, family := coll.Rights(), coll.WithPartitions(t)
-	role := t.OwnerID()
-	gains := func(p *catalog.Table) bool {
-		return !rights.HasRightsOf(p.OwnerID(), role) || rights.IsSuperuser(role) && !rights.IsSuperuser(p.OwnerID())
-	}
-	for _, p := range family {
-		if gains(p) {
-			role = p.OwnerID()
-		}
-	}
-	if slices.ContainsFunc(family, gains) {
-		return session.NoRole
-	}
-	return role
+	return coll.Rights().LeastPrivileged(lists.Map(coll.WithPartitions(t), (*catalog.Table).OwnerID)...)
 }
 
 func (a *applySession) Prepare(t *catalog.Table, text string, params []*types.T) (subscription.Statement, error) {

@@ -265,3 +265,25 @@ func (rs Rights) RoleName(id ID) string {
 	}
 	return fmt.Sprintf("unknown (OID=%d)", id)
 }
+
+// NoRole is the ID of a role with only the privileges of PUBLIC. For example, it replaces a role that a session may no longer
+// use.
+const NoRole = ^ID(0)
+
+// LeastPrivileged returns the role as which the server runs code for several owners, such as a constraint of one role on the rows of
+// another. Each owner controls the code or its input, so the result has no rights that one of them lacks. It may be NoRole.
+func (rs Rights) LeastPrivileged(owners ...ID) ID {
+	role := owners[0]
+	gains := func(owner ID) bool {
+		return !rs.HasRightsOf(owner, role) || rs.IsSuperuser(role) && !rs.IsSuperuser(owner)
+	}
+	for _, owner := range owners {
+		if gains(owner) {
+			role = owner
+		}
+	}
+	if slices.ContainsFunc(owners, gains) {
+		return NoRole
+	}
+	return role
+}

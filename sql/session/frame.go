@@ -135,7 +135,7 @@ func (s *State) WithRole(role catalog.ID, more Limits, f Frame) Frame {
 	if role == f.UserID {
 		return f
 	}
-	f.User, f.UserID = "", NoRole
+	f.User, f.UserID = "", catalog.NoRole
 	if r, ok := s.Catalog().ByID(role).(*catalog.Role); ok {
 		f.User, f.UserID = r.Name, r.ID
 	}
@@ -162,10 +162,6 @@ func (s *State) mayChangeRole(setting string) error {
 	return nil
 }
 
-// NoRole is the ID of a role with only the privileges of PUBLIC. For example, it replaces a role that the session may no longer
-// use.
-const NoRole = ^catalog.ID(0)
-
 // IsSuperuser reports whether the session's current role is a superuser.
 func (s *State) IsSuperuser() bool { return s.Catalog().Rights().IsSuperuser(s.UserID) }
 
@@ -182,11 +178,11 @@ func (s *State) UseRole() {
 		coll := s.Catalog()
 		s.SessionUserID = catalog.ID(now.sessionUser.OID)
 		if !s.mayAuthorize(s.SessionUserID) {
-			s.SessionUserID = NoRole
+			s.SessionUserID = catalog.NoRole
 		}
 		s.ClientRoleID = cmp.Or(catalog.ID(now.role.OID), s.SessionUserID)
 		if !coll.Rights().MaySet(s.SessionUserID, s.ClientRoleID) {
-			s.ClientRoleID = NoRole // not the session user, which may have more rights than the client intends to use
+			s.ClientRoleID = catalog.NoRole // not the session user, which may have more rights than the client intends to use
 		}
 		s.Eval.SessionUser, s.clientRole = coll.Rights().RoleName(s.SessionUserID), coll.Rights().RoleName(s.ClientRoleID)
 		s.Vars.AssignInternal("is_superuser", settings.OnOff(coll.Rights().IsSuperuser(s.ClientRoleID)))

@@ -2,6 +2,7 @@ package testcluster
 
 import (
 	"context"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -128,6 +129,30 @@ func TestVerifyRunsDomainAsItsOwner(t *testing.T) {
 	v := verdict(t.Context(), t, c)
 	require.Len(t, v.Skipped, 1)
 	require.Contains(t, strings.Join(v.Problems, ""), `violates check constraint "later"`)
+}
+
+// TestVerifyWithTwoOwners lets the code of one role check the rows of another. It must get no rights that one of them lacks.
+func TestVerifyWithTwoOwners(t *testing.T) {
+	c := cluster.Start(t, cluster.Options{Nodes: 1})
+	s := connectTo(t, c, 1, "defaultdb")
+	defer s.Close(t.Context())
+	exec(t, s, "create role bob; create role eve; create extension amcheck")
+	for _, k := range []struct {
+		code, rows, runsAs string
+		skipped            int // a snapshot of the past lets only real roles call functions
+	}{{"eve", "root", "eve", 0}, {"root", "eve", "eve", 0}, {"eve", "bob", "", 2}} {
+		exec(t, s, fmt.Sprintf(`create function f(i int) returns int immutable language plpgsql as 'begin return i; end';
+			create domain d as int check (f(value) > 0); create table of_domain (n d); insert into of_domain values (1);
+			create table p (n int) partition by list (f(n)); create table part partition of p for values in (1); insert into p values (1);
+			alter domain d owner to %[1]s; alter table p owner to %[1]s; alter table of_domain owner to %[2]s; alter table part owner to %[2]s;
+			create or replace function f(i int) returns int immutable language plpgsql as
+				$$begin assert current_user = '%[3]s', 'ran as ' || current_user; return i; end$$`, k.code, k.rows, k.runsAs))
+		v := verdict(t.Context(), t, c)
+		require.Empty(t, v.Problems, k)
+		require.Len(t, v.Skipped, k.skipped, k)
+		require.Empty(t, exec(t, s, "select * from verify_heapam('part') union all select * from verify_heapam('of_domain')"), k)
+		exec(t, s, "drop table p, of_domain; drop domain d; drop function f")
+	}
 }
 
 // TestVerifyRaisesNoFalseAlarm checks intact tables whose functions cannot run as they did for the writer.

@@ -79,11 +79,7 @@ func (v *validDomains) check(t *types.T, d types.Datum) error {
 		if def.Domain.NotNull && d.IsNull() {
 			return sqlstate.New(sqlstate.NotNullViolation, "domain %q does not allow null values", def.Name)
 		}
-		// The owner of a domain can add a constraint at any time. Its code must not get the rights of the table's owner.
-		role := def.OwnerID()
-		if v.x.Catalog.Rights().HasRightsOf(role, v.tableOwner) {
-			role = v.tableOwner
-		}
+		role := v.x.Catalog.Rights().LeastPrivileged(v.tableOwner, def.OwnerID())
 		for i := range def.Domain.Checks {
 			k := &def.Domain.Checks[i]
 			if k.NotValid || v.failed[k] {

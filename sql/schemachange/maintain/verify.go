@@ -48,11 +48,12 @@ func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catal
 	x := e.NewTxn(ctx, s, s.Catalog())
 	h := snapshotRows{x.Rows()}
 	// evaluated has the definitions whose expressions fn evaluates.
-	verify := func(fn func() error, evaluated ...any) {
-		if err := s.Maintain(t.OwnerID(), fn); err != nil {
-			problems = append(problems, change.NoteFunctions(x.Catalog, t.OwnerID(), err, evaluated...))
+	verifyAs := func(role catalog.ID, fn func() error, evaluated ...any) {
+		if err := s.Maintain(role, fn); err != nil {
+			problems = append(problems, change.NoteFunctions(x.Catalog, role, err, evaluated...))
 		}
 	}
+	verify := func(fn func() error, evaluated ...any) { verifyAs(t.OwnerID(), fn, evaluated...) }
 	notNull := backfill.Conditions{NameRow: true}
 	for _, c := range t.Columns {
 		if c.NotNull && !c.Dropped {
@@ -80,10 +81,11 @@ func VerifyRows(ctx context.Context, e *change.Node, s *change.Session, t *catal
 	}
 	if parent := x.Catalog.Table(t.Parent); parent != nil && parent.Partitioned() {
 		var keys []any
+		owners := []catalog.ID{t.OwnerID()}
 		for up := parent; up != nil; up = x.Catalog.Table(up.Parent) {
-			keys = append(keys, &up.Partitioning.Keys)
+			keys, owners = append(keys, &up.Partitioning.Keys), append(owners, up.OwnerID())
 		}
-		verify(func() error { return table.VerifyBounds(x, parent, t, t) }, keys...)
+		verifyAs(x.Catalog.Rights().LeastPrivileged(owners...), func() error { return table.VerifyBounds(x, parent, t, t) }, keys...)
 	}
 	return problems
 }
