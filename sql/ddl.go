@@ -5,6 +5,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/kv/hlc"
@@ -206,7 +207,7 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		return d.checkIdle(st, used)
 	}
 	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
-		if err := d.change(st); err != nil {
+		if err := d.changeUnlessReplacing(st, used); err != nil {
 			return err
 		}
 		d.state.Txn.CommittedSeparately = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()
@@ -360,6 +361,36 @@ func (d *ddl) family(id catalog.ID) (ids []catalog.ID) {
 		t = parent
 	}
 	return ids
+}
+
+// changeUnlessReplacing is like change, but fails if the statement replaces the rows of a table that is in use or has pending deferred checks.
+// checkIdle knows only the tables that a statement names, and CASCADE reaches others. A running INSERT would write to their old storage.
+func (d *ddl) changeUnlessReplacing(st ast.Statement, used map[catalog.ID]string) error {
+	if !d.state.Txn.Deferred.PendingOnAny() && len(used) == 0 {
+		return d.change(st)
+	}
+	pending, changes := d.state.Txn.Deferred.Mark(), catalog.WatchChanges(d.state.Catalog())
+	defer changes.Close()
+	if err := d.change(st); err != nil {
+		return err
+	}
+	var replaced []*catalog.Table
+	for was, is := range changes.All {
+		old, wasTable := was.(*catalog.Table)
+		if now, isTable := is.(*catalog.Table); wasTable && isTable && old.Primary.ID != now.Primary.ID {
+			replaced = append(replaced, old)
+		}
+	}
+	slices.SortFunc(replaced, func(a, b *catalog.Table) int { return cmp.Compare(a.ID, b.ID) })
+	verb := strings.Replace(st.Tag(), "TRUNCATE TABLE", "TRUNCATE", 1)
+	for _, t := range replaced {
+		if _, ok := used[t.ID]; ok {
+			return inUse(verb, t.Name)
+		} else if pending.PendingOn(t.ID) {
+			return errPendingEvents(verb, t.Name)
+		}
+	}
+	return nil
 }
 
 // checkRebuilt returns an error if a schema change has rebuilt an index that a running statement writes.

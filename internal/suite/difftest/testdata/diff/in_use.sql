@@ -334,3 +334,28 @@ begin;
 update removed set id = 11;
 create table removed_rest partition of removed default;
 rollback;
+
+-- TRUNCATE ... CASCADE also checks the tables that it does not name.
+create table root_keys (k int primary key);
+create table middle_keys (k int primary key references root_keys);
+create table leaf_rows (id int primary key, k int references middle_keys initially deferred);
+create function wipe(i int) returns int language plpgsql as $$ begin if i = 1 then truncate root_keys cascade; end if; return i; end $$;
+set client_min_messages = warning;
+-- Spanlite's message names the referenced table, which the INSERT also uses.
+create function fill_leaves() returns text language plpgsql as $$ begin
+  insert into leaf_rows select wipe(i) from generate_series(1, 5) i; return 'inserted';
+  exception when object_in_use then return 'refused'; end $$;
+select fill_leaves();
+insert into leaf_rows values (1);
+select wipe(id) from leaf_rows;
+begin;
+declare leaves cursor for select * from leaf_rows;
+truncate root_keys cascade;
+rollback;
+begin;
+insert into leaf_rows values (2, 9);
+truncate root_keys cascade;
+rollback;
+select wipe(1);
+select count(*) from leaf_rows;
+reset client_min_messages;
