@@ -13,6 +13,7 @@ import (
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/query"
 	"github.com/spanlite/spanlite/sql/session"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 	"github.com/spanlite/spanlite/txn"
@@ -64,6 +65,10 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if p.held != nil {
 		return s.sendHeld(p, rowsMax, x)
 	}
+	if s.state.Txn.AsOfClause != nil && mayReadRows(p) { // it would silently read the past too
+		return sqlstate.Unsupported("a further query in the batch of a query with AS OF SYSTEM TIME").
+			WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")
+	}
 	s.advisory.BeginStatement()
 	policy := s.retryPolicy(p, rowsMax, x)
 	if policy.undoes && p.compiled != nil && p.compiled.Plan.EarlyUses != nil {
@@ -98,6 +103,12 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 		}
 		return err
 	})
+}
+
+// mayReadRows reports whether the statement of a portal is a query or runs one.
+func mayReadRows(p *portal) bool {
+	_, isBlock := p.stmt.AST.(*ast.Do)
+	return p.compiled != nil || isBlock || is(p.stmt.AST, runsQuery)
 }
 
 // retryPolicy returns how the statement of a portal may be repeated.

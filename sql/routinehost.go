@@ -46,6 +46,10 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	}
 	s.FreshenSnapshot()
 	s.Txn.Calls++
+	if clause := s.Txn.AsOfClause; clause != nil { // the function may execute the same prepared statement for another time
+		s.Txn.AsOfClause = nil
+		defer func() { s.Txn.AsOfClause = clause }()
+	}
 	in := s.Frame
 	in.Applying = false
 	if e != nil {

@@ -222,17 +222,23 @@ func TestStalenessNeedsPermission(t *testing.T) {
 	})
 }
 
-// TestSecondTimeInPast checks that a transaction in the past refuses a query with its own time. It would read at the time of the transaction.
-func TestSecondTimeInPast(t *testing.T) {
+// TestAsOfIsNeverIgnored checks that a query reads at the time that it names, or at the present without a clause. Otherwise, it must fail.
+func TestAsOfIsNeverIgnored(t *testing.T) {
 	Simulate(t, func(t *testing.T) {
 		s := connect(t, cluster.Start(t, cluster.Options{Nodes: 1}), 1)
 		const query = "SELECT count(*) FROM t AS OF SYSTEM TIME '-2s'"
 		exec(t, s, `CREATE TABLE t (); CREATE FUNCTION static() RETURNS bigint LANGUAGE sql AS $$`+query+`$$;
 			CREATE FUNCTION dynamic() RETURNS bigint LANGUAGE plpgsql AS $f$ DECLARE n bigint; BEGIN EXECUTE $$`+query+`$$ INTO n; RETURN n; END $f$`)
+		exec(t, s, `CREATE TABLE copy (n bigint); CREATE FUNCTION again() RETURNS void LANGUAGE plpgsql AS $$BEGIN EXECUTE 'EXECUTE nested'; END$$`)
 		time.Sleep(5 * time.Second) // virtual time
+		exec(t, s, "PREPARE nested AS SELECT again() AS OF SYSTEM TIME '-1s'")
+		exec(t, s, "INSERT INTO t DEFAULT VALUES")
+		require.Equal(t, [][]string{{"0"}}, exec(t, s, "INSERT INTO copy VALUES ((SELECT count(*) FROM t)) AS OF SYSTEM TIME '-2s' RETURNING n"))
 		const begin = "BEGIN AS OF SYSTEM TIME '-1s'; "
 		for _, text := range []string{
 			begin + "SELECT static()", begin + "SELECT dynamic()", begin + "DECLARE c CURSOR FOR " + query, "SELECT dynamic() AS OF SYSTEM TIME '-1s'",
+			"EXECUTE nested", query + "; SELECT count(*) FROM t", query + "; DO 'BEGIN PERFORM FROM t; END'", query + "; COPY t TO STDOUT",
+			"WITH w AS (SELECT) INSERT INTO copy VALUES (1) AS OF SYSTEM TIME '-2s'",
 		} {
 			_, err := s.Exec(t.Context(), text)
 			require.Equal(t, "0A000", SQLState(err), text)
