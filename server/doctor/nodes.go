@@ -386,7 +386,7 @@ func checkMissingFacts(e *exam) {
 		switch _, replaced := e.successor(n); {
 		case n.Vitals != nil && n.Vitals.Starting:
 			e.report(Notice, "node-starting", n.ID, "%s is starting and serves no clients yet.", n.ID).
-				remedy("journalctl --unit=spanlite --lines=20").hint("The log %s says what the node waits for.", n.place())
+				remedy("tail --lines=20 /var/log/spanlite/spanlite.log").hint("The log %s says what the node waits for.", n.place())
 		case n.Vitals == nil && !n.Down && !n.Impaired && !n.DiskFailed && !replaced:
 			late = append(late, n)
 		}

@@ -206,6 +206,6 @@ func (e *exam) reportUnexplained(s suffering) {
 			statement(listStatements).hint("The command lists the statements that take the most time. Look at their plans with EXPLAIN ANALYZE.")
 	default:
 		e.report(Notice, "statements-fail", 0, "No fault of a node explains this.").
-			remedy("journalctl --unit=spanlite --lines=50").hint("Look for the text of the errors in the logs of the nodes and of the application.")
+			remedy("tail --lines=50 /var/log/spanlite/spanlite.log").hint("Look for the errors in the log of the application, and for their cause in those of the nodes.")
 	}
 }
