@@ -383,11 +383,7 @@ func (x *interpreter) sole(q *plpgsql.SQL) *variable {
 	if st == nil {
 		return nil
 	}
-	core, ok := st.Body.(*ast.SelectCore)
-	if !ok || len(core.Targets) != 1 {
-		return nil
-	}
-	ref, ok := core.Targets[0].Expr.(*ast.ColumnRef)
+	ref, ok := st.SoleExpr().(*ast.ColumnRef)
 	if !ok || len(ref.Parts) != 1 {
 		return nil
 	}

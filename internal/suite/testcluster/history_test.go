@@ -234,10 +234,14 @@ func TestAsOfIsNeverIgnored(t *testing.T) {
 		exec(t, s, "PREPARE nested AS SELECT again() AS OF SYSTEM TIME '-1s'")
 		exec(t, s, "INSERT INTO t DEFAULT VALUES")
 		require.Equal(t, [][]string{{"0"}}, exec(t, s, "INSERT INTO copy VALUES ((SELECT count(*) FROM t)) AS OF SYSTEM TIME '-2s' RETURNING n"))
+		exec(t, s, "DO $$ DECLARE more int = 7; BEGIN CREATE TABLE made AS SELECT count(*) + more FROM t AS OF SYSTEM TIME '-2s'; END $$")
+		require.Equal(t, [][]string{{"7"}}, exec(t, s, "TABLE made"))
 		const begin = "BEGIN AS OF SYSTEM TIME '-1s'; "
 		for _, text := range []string{
 			begin + "SELECT static()", begin + "SELECT dynamic()", begin + "DECLARE c CURSOR FOR " + query, "SELECT dynamic() AS OF SYSTEM TIME '-1s'",
 			"EXECUTE nested", query + "; SELECT count(*) FROM t", query + "; DO 'BEGIN PERFORM FROM t; END'", query + "; COPY t TO STDOUT",
+			"WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r, t WHERE n < 3 AS OF SYSTEM TIME '-2s') TABLE r",
+			"WITH RECURSIVE r (n) AS (SELECT 1 UNION ALL (SELECT n FROM r, t AS OF SYSTEM TIME '-2s')) CYCLE n SET c USING p TABLE r",
 			"WITH w AS (SELECT) INSERT INTO copy VALUES (1) AS OF SYSTEM TIME '-2s'",
 		} {
 			_, err := s.Exec(t.Context(), text)

@@ -81,12 +81,7 @@ func (x inliner) expression() expr.Expr {
 		return nil
 	}
 	q := x.body()
-	if q == nil {
-		return nil
-	}
-	core, ok := q.Body.(*ast.SelectCore)
-	if !ok || q.With != nil || q.Limit != nil || q.Offset != nil || len(q.OrderBy) > 0 || len(q.Locking) > 0 ||
-		len(core.Targets) != 1 || len(core.From) > 0 || core.Where != nil || core.Having != nil || len(core.GroupBy) > 0 || core.Distinct {
+	if q == nil || q.SoleExpr() == nil {
 		return nil
 	}
 	pc := *b.pc
@@ -103,14 +98,14 @@ func (x inliner) expression() expr.Expr {
 	_, pop := in.push()
 	defer pop()
 	in.level.clause = inDefault
-	body, err := in.expr(core.Targets[0].Expr)
+	body, err := in.expr(q.SoleExpr())
 	if err != nil {
 		return nil
 	}
 	if body.Type().OID == types.OIDUnknown {
 		body = expr.ToKnown(b.s, body)
 	}
-	body, ok, err = expr.Coerce(b.s, body, c.T, types.CastAssignment)
+	body, ok, err := expr.Coerce(b.s, body, c.T, types.CastAssignment)
 	if !ok || err != nil || in.md.HasCollations || expr.Has(body, beyond[c.Fn.Volatility]) {
 		return nil
 	}

@@ -126,8 +126,8 @@ func PastResult(ctx context.Context, pc *Context, q *ast.Select) ([]plan.ResultC
 		return nil, err
 	}
 	_, result, err := pc.Past(pc, past)
-	if err == nil && len(b.params.Types) > 0 {
-		err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $1")
+	if err == nil && len(b.params.Types) > len(pc.ParamTypes) {
+		err = sqlstate.New(sqlstate.UndefinedParameter, "there is no parameter $%d", len(pc.ParamTypes)+1)
 	}
 	return result, err
 }

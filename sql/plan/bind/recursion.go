@@ -62,7 +62,7 @@ func checkRecursion(c *ast.CTE) error {
 	if !ok || op.Kind != ast.Union {
 		return refuse(c.Pos, "recursive query %q does not have the form non-recursive-term UNION [ALL] recursive-term")
 	}
-	var err error
+	err := refuseStatementClauses(q)
 	refs := references{}
 	seen := false
 	refs.found = func(ref *ast.TableRef, within string) {

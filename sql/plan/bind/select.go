@@ -102,11 +102,8 @@ func (b *binder) query(q *ast.Select, opt queryOptions) (*boundQuery, error) {
 	}
 	_, pop := b.push()
 	defer pop()
-	if q.AsOf != nil {
-		return nil, sqlstate.Unsupported("AS OF SYSTEM TIME for a part of a statement").At(q.AsOf.Position().Offset())
-	}
-	if q.Into != nil {
-		return nil, errorf(sqlstate.SyntaxError, q.Into.Pos, "SELECT ... INTO is not allowed here")
+	if err := refuseStatementClauses(q); err != nil {
+		return nil, err
 	}
 	if q.With != nil {
 		if err := b.with(q.With); err != nil {
@@ -124,6 +121,17 @@ func (b *binder) query(q *ast.Select, opt queryOptions) (*boundQuery, error) {
 		return nil, err
 	}
 	return b.tail(q, bq)
+}
+
+// refuseStatementClauses returns an error if a part of a statement has a clause that only a whole statement may have.
+func refuseStatementClauses(q *ast.Select) error {
+	if q.AsOf != nil {
+		return sqlstate.Unsupported("AS OF SYSTEM TIME for a part of a statement").At(q.AsOf.Position().Offset())
+	}
+	if q.Into != nil {
+		return errorf(sqlstate.SyntaxError, q.Into.Name.Pos, "SELECT ... INTO is not allowed here")
+	}
+	return nil
 }
 
 // body binds a query body, but not the ORDER BY and LIMIT after it, which tail applies. For a plain SELECT, query calls

@@ -27,8 +27,7 @@ type Insert struct {
 
 // Values returns the VALUES list of the statement, or nil if it has another source.
 func (s *Insert) Values() *Values {
-	if s.Source == nil || s.Source.With != nil || len(s.Source.OrderBy) > 0 || s.Source.Limit != nil || s.Source.Offset != nil ||
-		s.Source.AsOf != nil {
+	if s.Source == nil || !s.Source.IsBare() {
 		return nil
 	}
 	v, _ := s.Source.Body.(*Values)

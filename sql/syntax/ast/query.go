@@ -28,11 +28,25 @@ func (s *Select) ModifiesData() bool {
 	})
 }
 
+// IsBare reports whether the query consists of its body alone. Every shortcut for simple queries must use this test, so that none ignores a clause.
+func (s *Select) IsBare() bool {
+	return s.With == nil && len(s.OrderBy) == 0 && s.Limit == nil && s.Offset == nil && len(s.Locking) == 0 && s.Into == nil && s.AsOf == nil
+}
+
+// SoleExpr returns e if the query is SELECT e, without any other clause. Otherwise it returns nil.
+func (s *Select) SoleExpr() Expr {
+	c, ok := s.Body.(*SelectCore)
+	if !ok || !s.IsBare() || len(c.Targets) != 1 || c.Distinct || len(c.From) > 0 || c.Where != nil || len(c.GroupBy) > 0 || c.Having != nil || len(c.Windows) > 0 {
+		return nil
+	}
+	return c.Targets[0].Expr
+}
+
 // Unwrapped removes the parentheses around a query, unless they contain clauses such as WITH or ORDER BY.
 func Unwrapped(body QueryBody) QueryBody {
 	for {
 		q, ok := body.(*Select)
-		if !ok || q.With != nil || len(q.OrderBy) > 0 || q.Limit != nil || q.Offset != nil || len(q.Locking) > 0 {
+		if !ok || !q.IsBare() {
 			return body
 		}
 		body = q.Body

@@ -1,6 +1,7 @@
 package grammar
 
 import (
+	"cmp"
 	"slices"
 
 	gast "github.com/pingcap/tidb/pkg/parser/ast"
@@ -14,31 +15,62 @@ import (
 // buildQuery builds a query. at is the source token where it begins, if known.
 func (p *Parser) buildQuery(n gast.Node, at int) *ast.Select {
 	q := &ast.Select{Pos: p.TokPos(at)}
+	var t *tail
 	switch n := n.(type) {
 	case *gast.SelectStmt:
 		q.With = p.buildWith(n.With)
-		p.buildTails(q, n.OrderBy)
+		t = p.buildTails(q, n.OrderBy)
 		q.Body = p.buildSelect(n, q)
 	case *gast.SetOprStmt:
 		q.With = p.buildWith(n.With)
-		p.buildTails(q, n.OrderBy)
+		t = p.buildTails(q, n.OrderBy)
 		q.Body = p.buildSetOps(n.SelectList.Selects)
 		hoistInto(q)
 	default:
 		p.Fail()
 	}
-	// Parentheses around a query without further clauses have no effect.
-	if inner, ok := q.Body.(*ast.Select); ok && q.OrderBy == nil && q.Limit == nil && q.Offset == nil &&
-		q.Locking == nil && q.AsOf == nil && (q.With == nil || inner.With == nil) {
-		if q.With != nil {
-			inner.With = q.With
+	return p.finishQuery(q, t)
+}
+
+// finishQuery removes the parentheses around the body of q, and checks that its clauses fit together. t is the tail of q, or nil.
+func (p *Parser) finishQuery(q *ast.Select, t *tail) *ast.Select {
+	if inner, ok := q.Body.(*ast.Select); ok {
+		p.addClauses(inner, q, t)
+		q = inner
+	}
+	if t != nil && t.withTies {
+		if q.OrderBy == nil {
+			p.ErrorAt(t.tiesPos, sqlstate.SyntaxError, "WITH TIES cannot be specified without ORDER BY clause")
 		}
-		return inner
+		if slices.ContainsFunc(q.Locking, func(l *ast.Locking) bool { return l.Wait == ast.LockSkipLocked }) {
+			p.ErrorAt(t.tiesPos, sqlstate.SyntaxError, "SKIP LOCKED and WITH TIES options cannot be used together")
+		}
 	}
 	if _, ok := q.Body.(*ast.SetOp); ok && q.Locking != nil {
 		p.ErrorAt(ast.NoPos, sqlstate.FeatureNotSupported, "%s is not allowed with UNION/INTERSECT/EXCEPT", q.Locking[0].Strength)
 	}
 	return q
+}
+
+// addClauses moves the clauses around a query in parentheses into this query. Parentheses make no subquery. For example,
+// (SELECT id FROM t LIMIT 1) ORDER BY id FOR UPDATE sorts all of t, and locks its first row. t is the tail of outer. rwQuery has refused a second WITH.
+func (p *Parser) addClauses(q, outer *ast.Select, t *tail) {
+	twice := func(clause string, at ast.Pos) {
+		p.ErrorAt(at, sqlstate.SyntaxError, "multiple %s clauses not allowed", clause)
+	}
+	switch {
+	case q.OrderBy != nil && outer.OrderBy != nil:
+		twice("ORDER BY", outer.OrderBy[0].Expr.Position())
+	case q.Offset != nil && outer.Offset != nil:
+		twice("OFFSET", t.offsetPos)
+	case q.Limit != nil && outer.Limit != nil:
+		twice("LIMIT", t.limitPos)
+	case q.AsOf != nil && outer.AsOf != nil:
+		twice("AS OF SYSTEM TIME", outer.AsOf.Position())
+	}
+	q.With, q.AsOf = cmp.Or(q.With, outer.With), cmp.Or(q.AsOf, outer.AsOf)
+	q.Offset, q.Limit, q.WithTies = cmp.Or(q.Offset, outer.Offset), cmp.Or(q.Limit, outer.Limit), q.WithTies || outer.WithTies
+	q.OrderBy, q.Locking = append(q.OrderBy, outer.OrderBy...), append(q.Locking, outer.Locking...)
 }
 
 func (p *Parser) buildSubquery(n gast.ExprNode) *ast.Select {
@@ -147,11 +179,11 @@ func (p *Parser) buildMember(n gast.Node) ast.QueryBody {
 			}
 		}
 		q := &ast.Select{With: p.buildWith(n.With)}
-		p.buildTails(q, n.OrderBy)
+		t := p.buildTails(q, n.OrderBy)
 		q.Body = p.buildSetOps(n.Selects)
 		hoistInto(q)
 		q.Pos = q.Body.Position()
-		return p.simplify(q)
+		return p.simplify(p.finishQuery(q, t))
 	}
 	p.Fail()
 	return nil
@@ -159,8 +191,7 @@ func (p *Parser) buildMember(n gast.Node) ast.QueryBody {
 
 // simplify returns the body of a Select that has no other clauses.
 func (p *Parser) simplify(q *ast.Select) ast.QueryBody {
-	if q.With == nil && q.OrderBy == nil && q.Limit == nil && q.Offset == nil && q.Locking == nil &&
-		q.Into == nil && q.AsOf == nil {
+	if q.IsBare() {
 		return q.Body
 	}
 	return q
@@ -248,10 +279,10 @@ func (p *Parser) buildTargets(fields []*gast.SelectField) []*ast.Target {
 	return targets
 }
 
-// buildTails sets ORDER BY and the clauses in its carrier, such as LIMIT.
-func (p *Parser) buildTails(q *ast.Select, by *gast.OrderByClause) {
+// buildTails sets ORDER BY and the clauses in its carrier, such as LIMIT. It returns the latter, or nil.
+func (p *Parser) buildTails(q *ast.Select, by *gast.OrderByClause) (t *tail) {
 	if by == nil {
-		return
+		return nil
 	}
 	for _, item := range by.Items {
 		c, args := p.carrierArgs(item.Expr, cTail)
@@ -259,7 +290,7 @@ func (p *Parser) buildTails(q *ast.Select, by *gast.OrderByClause) {
 			q.OrderBy = append(q.OrderBy, p.buildSort(item.Expr, item.Desc))
 			continue
 		}
-		t := c.node.(*tail)
+		t = c.node.(*tail)
 		q.Limit, q.WithTies, q.Locking, q.AsOf = t.limit, t.withTies, t.locking, t.asOf
 		for i, part := range t.operands {
 			if part == tailLimit {
@@ -269,6 +300,7 @@ func (p *Parser) buildTails(q *ast.Select, by *gast.OrderByClause) {
 			}
 		}
 	}
+	return t
 }
 
 func (p *Parser) buildSort(n gast.ExprNode, desc bool) *ast.SortBy {

@@ -1,8 +1,6 @@
 package grammar
 
 import (
-	"slices"
-
 	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/syntax/token"
@@ -25,9 +23,10 @@ type tail struct {
 	// limit is set for FETCH FIRST ROW ONLY, which has no expression.
 	limit    ast.Expr
 	withTies bool
-	tiesPos  ast.Pos
-	locking  []*ast.Locking
-	asOf     ast.Expr
+	// The positions are those of the keywords, for errors.
+	limitPos, offsetPos, tiesPos ast.Pos
+	locking                      []*ast.Locking
+	asOf                         ast.Expr
 }
 
 type tailPart uint8
@@ -76,11 +75,29 @@ func (p *Parser) rwQuery() {
 	depth := p.Depth
 	p.Deeper()
 	if p.Is(token.WITH) {
+		at := p.Pos()
 		p.rwWith()
+		if p.wrapsWith(p.Index) { // the grammar would drop the inner clause
+			p.ErrorAt(at, sqlstate.SyntaxError, "multiple WITH clauses not allowed")
+		}
 	}
 	p.rwQueryBody()
 	p.rwTails()
 	p.Depth = depth
+}
+
+// wrapsWith reports whether the body of a query at token i is no set operation, but a query in parentheses that has a WITH clause.
+func (p *Parser) wrapsWith(i int) bool {
+	for ; p.Tokens[i].Kind == '('; i++ {
+		switch p.Tokens[min(int(p.Tokens[i].Match)+1, len(p.Tokens)-1)].Keyword {
+		case token.UNION, token.INTERSECT, token.EXCEPT:
+			return false
+		}
+		if p.Tokens[i+1].Keyword == token.WITH {
+			return true
+		}
+	}
+	return false
 }
 
 // rwQueryBody writes SELECTs and the set operations between them.
@@ -517,8 +534,7 @@ func (p *Parser) rwTails() {
 			if limited || limitDone {
 				p.Fail()
 			}
-			limited = true
-			begin()
+			limited, begin().limitPos = true, pos
 			p.Index++
 			if p.Accept(token.ALL) {
 				break
@@ -533,7 +549,7 @@ func (p *Parser) rwTails() {
 			if offset || limitDone {
 				p.Fail()
 			}
-			offset = true
+			offset, begin().offsetPos = true, pos
 			p.Index++
 			operand(tailOffset)
 			p.rwExpr()
@@ -544,8 +560,7 @@ func (p *Parser) rwTails() {
 			if limited || limitDone {
 				p.Fail()
 			}
-			limited = true
-			begin()
+			limited, begin().limitPos = true, pos
 			p.Index++
 			p.Either(token.FIRST, token.NEXT)
 			if p.Is(token.ROW) || p.Is(token.ROWS) {
@@ -559,9 +574,6 @@ func (p *Parser) rwTails() {
 				at := p.Pos()
 				p.Expect(token.WITH, token.TIES)
 				t.withTies, t.tiesPos = true, at
-				if !ordered {
-					p.ErrorAt(at, sqlstate.SyntaxError, "WITH TIES cannot be specified without ORDER BY clause")
-				}
 			}
 		case p.Is(token.FOR):
 			// Locking clauses may come before or after the limits, but not between them.
@@ -585,9 +597,6 @@ func (p *Parser) rwTails() {
 		default:
 			if t == nil {
 				return
-			}
-			if t.withTies && slices.ContainsFunc(t.locking, func(l *ast.Locking) bool { return l.Wait == ast.LockSkipLocked }) {
-				p.ErrorAt(t.tiesPos, sqlstate.SyntaxError, "SKIP LOCKED and WITH TIES options cannot be used together")
 			}
 			p.emit(")", p.Index)
 			return

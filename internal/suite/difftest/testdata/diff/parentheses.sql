@@ -1,0 +1,51 @@
+-- Parentheses make no subquery. The clauses inside and outside of them belong to one query.
+create table t (id int primary key, v int);
+insert into t values (1, 1), (2, 1), (3, 2), (4, 2);
+
+-- @each outer = offset 1 | limit 1 | for update | for share of nosuch | fetch first 1 row with ties | order by 1
+(select v from t order by v) {outer};
+-- @each inner = limit 2 | offset 1 | limit 2 offset 1 | for share
+-- @each outer = order by id desc | order by -id limit 1 | order by v desc, id offset 1 | order by id desc for update
+(select id from t {inner}) {outer};
+-- @each outer = offset 1 | limit (select x from w) | for update
+(with w as (select 2 x) select id from t order by id) {outer};
+(select id from t order by id limit 2) offset 1;
+(with w as (select 1) select distinct on (v) v, id from t) order by v, id desc;
+with w as (select 1) (with u as (select 2) select 3);
+with w as (select 1) (((with u as (select 2) select 3) order by 1));
+with w as (select 1 x) ((with u as (select 2) table u) union table w) order by 1;
+with w as (select 1 x) (with w as (select 2 x) table w) union table w order by 1;
+with w as (select 1 x) (select x from w order by x) limit 1;
+(select distinct v from t order by 1) for update;
+(select v from t for update skip locked) order by v fetch first 1 row with ties;
+(select v from t fetch first 1 row with ties) order by v;
+(select 1 union select 2 order by 1) for update;
+(select 1 union select 2 union select 3 limit 1) order by 1 desc;
+(values (1), (2), (3) limit 1) order by 1 desc;
+((select id from t limit 2) offset 1) order by id desc;
+((select id from t limit 1) order by id desc) union all ((select id from t order by id) offset 3) order by 1;
+select array((select id from t limit 2) order by id desc), ((select id from t limit 1) order by id desc);
+select * from ((select id from t offset 3) order by id desc) s;
+with c as ((select id from t limit 1) order by id desc) table c;
+(select 1 as one into made) limit 1;
+table made;
+create view newest as (select id from t limit 1) order by id desc for update;
+select pg_get_viewdef('newest');
+table newest;
+
+-- The outer clause locks.
+begin read only;
+(select id from t order by id limit 1) for update;
+rollback;
+
+-- Shortcuts for simple queries must not ignore a clause.
+create table u (a int);
+insert into u values (1) for update;
+with recursive r (n) as (select 1 into nowhere union all select n + 1 from r where n < 3) table r;
+create function some_rows() returns trigger language plpgsql as $$ begin return new where new.a > 5; end $$;
+create function no_rows() returns trigger language plpgsql as $$ begin return old limit 0; end $$;
+create trigger some_rows before insert on u for each row execute function some_rows();
+create trigger no_rows before delete on u for each row execute function no_rows();
+insert into u values (1), (9);
+delete from u;
+table u;
