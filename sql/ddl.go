@@ -207,7 +207,7 @@ func (d *ddl) execute(st ast.Statement, text string, args routine.Arguments) (se
 		return d.checkIdle(st, used)
 	}
 	err := d.recorder.AuditSchemaChange(&parser.Statement{AST: st, Text: text}, func() error {
-		if err := d.changeUnlessReplacing(st, used); err != nil {
+		if err := d.changeUnlessInUse(st, used); err != nil {
 			return err
 		}
 		d.state.Txn.CommittedSeparately = d.state.Txn.KV != nil && d.Alone() && !d.state.Txn.KV.HasWrites() && !d.state.Txn.Catalog.HasChanges()
@@ -363,9 +363,10 @@ func (d *ddl) family(id catalog.ID) (ids []catalog.ID) {
 	return ids
 }
 
-// changeUnlessReplacing is like change, but fails if the statement replaces the rows of a table that is in use or has pending deferred checks.
+// changeUnlessInUse is like change, but fails if the statement replaces the rows of a table that is in use or has pending deferred checks.
 // checkIdle knows only the tables that a statement names, and CASCADE reaches others. A running INSERT would write to their old storage.
-func (d *ddl) changeUnlessReplacing(st ast.Statement, used map[catalog.ID]string) error {
+// It also refuses new constraints on the domains of written tables.
+func (d *ddl) changeUnlessInUse(st ast.Statement, used map[catalog.ID]string) error {
 	if !d.state.Txn.Deferred.PendingOnAny() && len(used) == 0 {
 		return d.change(st)
 	}
@@ -376,6 +377,9 @@ func (d *ddl) changeUnlessReplacing(st ast.Statement, used map[catalog.ID]string
 	}
 	var replaced []*catalog.Table
 	for was, is := range changes.All {
+		if t := d.writtenWithNewConstraint(was, is); t != nil {
+			return inUse(st.Tag(), t.Name)
+		}
 		old, wasTable := was.(*catalog.Table)
 		if now, isTable := is.(*catalog.Table); wasTable && isTable && old.Primary.ID != now.Primary.ID {
 			replaced = append(replaced, old)
@@ -388,6 +392,25 @@ func (d *ddl) changeUnlessReplacing(st ast.Statement, used map[catalog.ID]string
 			return inUse(verb, t.Name)
 		} else if pending.PendingOn(t.ID) {
 			return errPendingEvents(verb, t.Name)
+		}
+	}
+	return nil
+}
+
+// writtenWithNewConstraint returns a table that a running statement writes, if a change has added a constraint to one of its domains.
+// The statement would not check its remaining rows.
+func (d *ddl) writtenWithNewConstraint(was, is catalog.Descriptor) *catalog.Table {
+	old, _ := was.(*catalog.Type)
+	now, _ := is.(*catalog.Type)
+	if old == nil || now == nil || now.Domain == nil || len(now.Domain.Checks) <= len(old.Domain.Checks) && (old.Domain.NotNull || !now.Domain.NotNull) {
+		return nil
+	}
+	isChanged := func(t *types.T) bool { return catalog.ID(t.OID) == now.ID }
+	for _, p := range d.state.Active {
+		for i, t := range p.Tables {
+			if p.Uses[i] >= catalog.UseWrite && slices.ContainsFunc(t.Columns, func(c catalog.Column) bool { return !c.Dropped && c.Type.ContainsFunc(isChanged) }) {
+				return t
+			}
 		}
 	}
 	return nil

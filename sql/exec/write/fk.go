@@ -500,12 +500,13 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 	if err != nil {
 		return err
 	}
-	if len(child.Above) > 0 { // triggers must not attach or detach partitions meanwhile
-		_, tables := child.LateUses(false)
-		active := q.r.Active
-		*active = append(*active, &plan.Physical{Tables: tables, Uses: slices.Repeat([]catalog.UseMode{catalog.UseWrite}, len(tables))})
-		defer func() { *active = (*active)[:len(*active)-1] }()
+	// The statement's plan does not list the tables of its actions as written. Functions must not rebuild, attach or detach them meanwhile.
+	active := q.r.Active
+	defer func(outer int) { *active = (*active)[:outer] }(len(*active))
+	if w.asAction == nil {
+		w.asAction = writingPlan(child, false)
 	}
+	*active = append(*active, w.asAction)
 	top, topKey := declared(child.Related, child.Table, fk)
 	p := pipeline{r: q.r, root: a.target(q.r.writerBelow(top, child), fk), began: beginning{seq: q.r.Txn.Meta().Seq}, readAt: q.r.ForeignWrites()}
 	if len(top.Triggers) > 0 {
@@ -515,6 +516,9 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 	}
 	p.router = func() (*target, error) { // rows move only below the table that has declared the foreign key
 		w, err := q.writerFor(a, top.ID, true)
+		if err == nil {
+			*active = append(*active, writingPlan(w.plan, true))
+		}
 		return &target{w: w}, err
 	}
 	for i := 0; i < hits.Len() && err == nil; i++ {
@@ -528,6 +532,12 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 		}
 	}
 	return p.end(err)
+}
+
+// writingPlan returns an element for State.Active that marks the tables of LateUses as written.
+func writingPlan(w *plan.TableWrite, routed bool) *plan.Physical {
+	_, tables := w.LateUses(routed)
+	return &plan.Physical{Tables: tables, Uses: slices.Repeat([]catalog.UseMode{catalog.UseWrite}, len(tables))}
 }
 
 // target returns the referencing table of a foreign key as the action writes it. Policies and views do not apply to actions.

@@ -51,6 +51,8 @@ type writer struct {
 	following following
 	// used is set when usePartition has registered the table.
 	used bool
+	// asAction caches writingPlan for the actions of foreign keys.
+	asAction *plan.Physical
 	// bulk sets txn.Write.Bulk for all writes.
 	bulk bool
 }
