@@ -313,6 +313,8 @@ func (b *binder) builtinCalled(e *ast.FuncCall) error {
 
 // binder holds the state of binding one statement.
 type binder struct {
+	// subqueryNames has the column name of each scalar subquery, which a select list inherits.
+	subqueryNames map[*ast.Subquery]string
 	// past is the source of the statement's INSERT if it has AS OF SYSTEM TIME. sharesParams is set in the binder of this source,
 	// which does not see all uses of the parameters.
 	past         *ast.Select

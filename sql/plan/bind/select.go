@@ -446,7 +446,8 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 		}
 		name := t.As
 		if name == "" {
-			name = ast.OutputName(t.Expr)
+			name = ast.BoundOutputName(t.Expr, b.subqueryNames)
+			b.pc.Notes.NoteName(t, name)
 		}
 		out = append(out, target{name: name, x: x, pos: t.Expr.Position(), source: t.Expr})
 	}

@@ -31,6 +31,8 @@ type Notes struct {
 	Merged map[*ast.Join][]ast.Name
 	// meanings has the call that (x).f stands for, and the field or cast that f(x) stands for.
 	meanings map[ast.Expr]ast.Expr
+	// names has the name of each result column without an alias.
+	names map[*ast.Target]string
 	// Fields has the type of the parameter whose fields a star stands for.
 	Fields map[*ast.Star]*types.T
 	// Results has the columns of each function in FROM.
@@ -73,7 +75,7 @@ func NewNotes() *Notes {
 		Rows: map[ast.Expr]NotedColumn{}, meanings: map[ast.Expr]ast.Expr{}, Fields: map[*ast.Star]*types.T{},
 		Results: map[*ast.FuncTableItem]ast.Source{}, Widths: map[*ast.TableRef]int{},
 		Merged: map[*ast.Join][]ast.Name{}, Items: map[ast.TableExpr]*NotedItem{}, casts: map[expr.Expr]*ast.Cast{},
-		Operators: map[ast.OID]*expr.Operator{}, Versions: map[*ast.Target][]*ast.RowVersion{},
+		Operators: map[ast.OID]*expr.Operator{}, Versions: map[*ast.Target][]*ast.RowVersion{}, names: map[*ast.Target]string{},
 	}
 }
 
@@ -90,6 +92,13 @@ func (n *Notes) NoteRelation(te *ast.TableRef, rel catalog.Relation) {
 func (n *Notes) NoteRow(e ast.Expr, item string, from ast.TableExpr) {
 	if n != nil {
 		n.Rows[e] = NotedColumn{Item: item, From: from}
+	}
+}
+
+// NoteName records the name of a result column without an alias.
+func (n *Notes) NoteName(t *ast.Target, name string) {
+	if n != nil {
+		n.names[t] = name
 	}
 }
 

@@ -1,6 +1,7 @@
 package storedtree
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/spanlite/spanlite/sql/catalog"
@@ -27,6 +28,7 @@ func (codec Codec) Resolve(notes *Notes, tree ast.Node) error {
 	r.markUsed(tree)
 	ast.EachNode(tree, omitName)
 	eachOperator(tree, func(op *ast.Operator) { op.Schema = "" })
+	ast.EachNode(tree, r.keepSharedLiterals)
 	ast.ReplaceExprs(tree, r.constant)
 	return nil
 }
@@ -40,8 +42,8 @@ type resolver struct {
 // nameOutput gives a result column an alias. Its name may come from a function, type or field, and must survive a rename of these.
 func (r resolver) nameOutput(node any) {
 	if t, ok := node.(*ast.Target); ok && t.As == "" {
-		if _, star := t.Expr.(*ast.Star); !star && ast.OutputName(t.Expr) != ast.NoOutputName {
-			t.As = ast.OutputName(t.Expr)
+		if name := cmp.Or(r.names[t], ast.OutputName(t.Expr)); !ast.Is[*ast.Star](t.Expr) && name != ast.NoOutputName {
+			t.As = name
 		}
 	}
 }
@@ -315,6 +317,43 @@ func omitName(node any) {
 	case *ast.Field:
 		if n.Attribute != nil {
 			n.Name = ""
+		}
+	}
+}
+
+// keepSharedLiterals exempts a literal from the step constant if its comparisons give it different types. For example, '0.1' IN (r, n) compares
+// it as a real and as a numeric, and no single constant can stand for both.
+func (r resolver) keepSharedLiterals(node any) {
+	switch n := node.(type) {
+	case *ast.In:
+		r.keepIfShared(n.X, n.List)
+	case *ast.Between:
+		r.keepIfShared(n.X, []ast.Expr{n.Low, n.High})
+	}
+}
+
+// keepIfShared is keepSharedLiterals for an operand x that is compared with each of others.
+func (r resolver) keepIfShared(x ast.Expr, others []ast.Expr) {
+	switch x := x.(type) {
+	case *ast.String:
+		seen := map[types.OID]bool{}
+		for _, other := range others {
+			if bound := r.Exprs[other]; bound != nil {
+				seen[bound.Type().OID] = true
+			}
+		}
+		if len(seen) > 1 {
+			delete(r.Exprs, x)
+		}
+	case *ast.Row:
+		for i, field := range x.Elems {
+			var column []ast.Expr
+			for _, other := range others {
+				if row, ok := other.(*ast.Row); ok && i < len(row.Elems) {
+					column = append(column, row.Elems[i])
+				}
+			}
+			r.keepIfShared(field, column)
 		}
 	}
 }

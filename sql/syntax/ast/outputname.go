@@ -5,8 +5,12 @@ import (
 )
 
 // OutputName returns the name that PostgreSQL gives to a select list item without AS (FigureColname in parse_target.c).
-func OutputName(e Expr) string {
-	name, _ := figureName(e)
+// It cannot know the name of a subquery that selects a star. The binder uses BoundOutputName.
+func OutputName(e Expr) string { return BoundOutputName(e, nil) }
+
+// BoundOutputName is like OutputName. subqueries has the column name of each scalar subquery that has been bound.
+func BoundOutputName(e Expr, subqueries map[*Subquery]string) string {
+	name, _ := figureName(e, subqueries)
 	return cmp.Or(name, NoOutputName)
 }
 
@@ -14,14 +18,14 @@ func OutputName(e Expr) string {
 const NoOutputName = "?column?"
 
 // figureName returns a name and its priority: 2 for a column or function, 1 for a type, 0 for no name.
-func figureName(e Expr) (string, int) {
+func figureName(e Expr, subqueries map[*Subquery]string) (string, int) {
 	switch e := e.(type) {
 	case *ColumnRef:
 		return e.Parts[len(e.Parts)-1], 2
 	case *Field:
 		return e.Name, 2
 	case *Subscript:
-		return figureName(e.X)
+		return figureName(e.X, subqueries)
 	case *FuncCall:
 		if e.IsJSON(JSONIs) {
 			break
@@ -30,14 +34,14 @@ func figureName(e Expr) (string, int) {
 	case *NullIf:
 		return "nullif", 2
 	case *Cast:
-		if name, s := figureName(e.X); s > 1 {
+		if name, s := figureName(e.X, subqueries); s > 1 {
 			return name, s
 		}
 		if e.Type != nil {
 			return e.Type.Name.Name, 1
 		}
 	case *Collate:
-		return figureName(e.X)
+		return figureName(e.X, subqueries)
 	case *Grouping:
 		return "grouping", 2
 	case *MergeAction:
@@ -47,22 +51,13 @@ func figureName(e Expr) (string, int) {
 	case *ArrayQuery, *Array:
 		return "array", 2
 	case *Subquery:
-		if core, ok := e.Query.Body.(*SelectCore); ok && len(core.Targets) > 0 {
-			t := core.Targets[0]
-			if t.As != "" {
-				return t.As, 2
-			}
-			if _, star := t.Expr.(*Star); star {
-				return "", 0
-			}
-			return figureName(t.Expr)
+		if name, ok := subqueries[e]; ok {
+			return name, 2
 		}
-		if _, ok := e.Query.Body.(*Values); ok {
-			return "column1", 2
-		}
+		return firstColumnName(e.Query.Body), 2
 	case *Case:
 		if e.Else != nil {
-			if name, s := figureName(e.Else); s > 1 {
+			if name, s := figureName(e.Else, subqueries); s > 1 {
 				return name, s
 			}
 		}
@@ -86,4 +81,21 @@ func figureName(e Expr) (string, int) {
 		return e.Kind.String(), 2
 	}
 	return "", 0
+}
+
+// firstColumnName returns the name of a query's first column, or "" if only the binder knows it.
+func firstColumnName(body QueryBody) string {
+	switch q := body.(type) {
+	case *Select:
+		return firstColumnName(q.Body)
+	case *SetOp:
+		return firstColumnName(q.Left)
+	case *Values:
+		return "column1"
+	case *SelectCore:
+		if len(q.Targets) > 0 && !Is[*Star](q.Targets[0].Expr) {
+			return cmp.Or(q.Targets[0].As, OutputName(q.Targets[0].Expr))
+		}
+	}
+	return ""
 }

@@ -20,7 +20,8 @@ func (p *Parser) rwTableExpr() int {
 	depth := p.Depth
 	p.Deeper()
 	p.rwTableFactor()
-	joins, pending := 0, 0
+	joins := 0
+	var pending []openJoin
 	for {
 		at := p.Index
 		switch t := p.Peek(); t.Keyword {
@@ -39,14 +40,19 @@ func (p *Parser) rwTableExpr() int {
 			p.emitCarrier(carrier{kind: cNatural, tok: int32(at)})
 		case token.JOIN, token.INNER, token.LEFT, token.RIGHT, token.FULL:
 			p.rwJoinKind()
+			pending = append(pending, openJoin{full: t.Keyword == token.FULL, right: p.mark(), joins: joins + 1})
 			p.rwTableFactor()
-			pending++
 		case token.ON, token.USING:
-			if pending == 0 {
+			if len(pending) == 0 {
 				p.Depth = depth
 				return joins
 			}
-			pending--
+			open := pending[len(pending)-1]
+			pending = pending[:len(pending)-1]
+			if open.full && joins > open.joins { // the grammar's STRAIGHT_JOIN does not nest to the right
+				p.insert(open.right, []byte("( "), at)
+				p.emit(")", at)
+			}
 			p.Index++
 			p.emit("ON", at)
 			if t.Keyword == token.ON {
@@ -59,7 +65,7 @@ func (p *Parser) rwTableExpr() int {
 			}
 			p.emitCarrier(carrier{kind: cUsing, tok: int32(at), node: using})
 		default:
-			if pending > 0 {
+			if len(pending) > 0 {
 				p.Fail()
 			}
 			p.Depth = depth
@@ -68,6 +74,14 @@ func (p *Parser) rwTableExpr() int {
 		joins++
 		p.Deeper()
 	}
+}
+
+// openJoin is a join whose ON or USING is still to come.
+type openJoin struct {
+	full bool
+	// right is the start of its right side in the output. joins is the count of rwTableExpr at that point.
+	right mark
+	joins int
 }
 
 func (p *Parser) rwJoinKind() {

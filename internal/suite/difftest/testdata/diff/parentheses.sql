@@ -49,3 +49,27 @@ create trigger no_rows before delete on u for each row execute function no_rows(
 insert into u values (1), (9);
 delete from u;
 table u;
+
+-- A scalar subquery has the name of its column.
+create table w (id int);
+insert into w values (99);
+-- @each query = select * from w | table w | select w.* from w | select id from w union select 99 | (select id from w limit 1) union select 99 | select 1 | select 1::int | values (1) union select 1
+select ({query}), ({query})::text, case when true then 0 else ({query}) end;
+select (select id from (select (select * from w)) s) from t order by 1;
+select (select -t.id as id union select -t.id) from t order by id limit 1;
+create view named as select id from (select (table w)::text) s;
+alter table w rename id to other;
+table named;
+
+-- A literal gets a type for each of its comparisons, also in a stored expression.
+create table mixed (r real, n numeric, d date, ts timestamp, s text, i int);
+insert into mixed values (0.1, 5, '2020-01-01', '2020-01-01 06:00', '7', 7);
+-- @each test = '0.1' in (r, n) | '0.1' between r and n | '2020-01-01 12:00' not in (d, ts) | '007' in (s, i) | ('0.1', 1) in ((r, 1), (n, 1))
+do $$ begin create view tested as select {test} as result from mixed; assert (table tested) = (select {test} from mixed); drop view tested; end $$;
+alter table mixed add check ('2020-01-01 12:00' not in (d, ts));
+create view printed as select '0.1' in (r, n) as a, '0.1' between r and n as b from mixed;
+select pg_get_viewdef('printed');
+
+-- A join may nest on the right of FULL JOIN without parentheses.
+-- @each right = t b join u on b.id = u.a - 8 | t b cross join u | t b full join t c join u on true on b.id = c.id + 3
+select count(*), count(a.id), count(b.id) from t a full join {right} on a.id = b.id + 1;
