@@ -46,9 +46,9 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	}
 	s.FreshenSnapshot()
 	s.Txn.Calls++
-	if clause := s.Txn.AsOfClause; clause != nil { // the function may execute the same prepared statement for another time
-		s.Txn.AsOfClause = nil
-		defer func() { s.Txn.AsOfClause = clause }()
+	if clause, view := s.Txn.AsOfClause, s.Refreshing; clause != nil || view != 0 { // these concern only the calling statement
+		s.Txn.AsOfClause, s.Refreshing = nil, 0
+		defer func() { s.Txn.AsOfClause, s.Refreshing = clause, view }()
 	}
 	in := s.Frame
 	in.Applying = false

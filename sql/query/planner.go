@@ -505,7 +505,7 @@ func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.
 		},
 		Auth: bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
 		Past: pl.past.planPast, AsOfInEffect: pl.state.Txn.AsOfClause,
-		Refresh: pl.state.Filling,
+		Refresh: pl.state.Refreshing,
 		Replica: pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
 	}
 }

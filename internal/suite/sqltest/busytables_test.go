@@ -34,3 +34,22 @@ func TestSchemaChangeDuringWrite(t *testing.T) {
 		require.Equal(t, "55006", sqlclient.Code(c.Exec(ctx, write)), write)
 	}
 }
+
+// TestReadDuringRefresh lets the query of a materialized view use the view through a function. PostgreSQL shows it the old rows. A plain
+// REFRESH has already replaced them here, so the read must fail.
+func TestReadDuringRefresh(t *testing.T) {
+	ctx := t.Context()
+	c := sqlclient.Connect(t, ctx, startNode(t, inMemory()))
+	define := func(body string) {
+		c.Must(ctx, "CREATE OR REPLACE FUNCTION f() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN "+body+"; END'")
+	}
+	define("RETURN 0")
+	c.Must(ctx, `CREATE TABLE b AS SELECT generate_series(1, 3) x; CREATE MATERIALIZED VIEW m AS SELECT x, f() FROM b;
+		CREATE UNIQUE INDEX ON m (x); UPDATE b SET x = x + 10`)
+	define("RETURN (SELECT sum(x) FROM public.m)")
+	require.Equal(t, "55000", sqlclient.Code(c.Exec(ctx, "REFRESH MATERIALIZED VIEW m")))
+	c.Must(ctx, "REFRESH MATERIALIZED VIEW CONCURRENTLY m")
+	require.Equal(t, "[6]", c.Line("SELECT DISTINCT f FROM m"))
+	define("INSERT INTO public.m VALUES (99); RETURN 0")
+	require.Equal(t, "42809", sqlclient.Code(c.Exec(ctx, "REFRESH MATERIALIZED VIEW m")))
+}

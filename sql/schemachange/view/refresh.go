@@ -51,11 +51,29 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	return fillMaterialized(x, t)
 }
 
-// fillMaterialized inserts the result of the query.
+// fillMaterialized inserts the result of the query. The view counts as not populated meanwhile, so that a function of the query cannot
+// read a part of its rows.
 func fillMaterialized(x *change.Txn, t *catalog.Table) error {
+	t, err := setPopulated(x, t.ID, false)
+	if err != nil {
+		return err
+	}
 	name := ast.ObjectName{Schema: x.Catalog.SchemaName(t.Schema), Name: t.Name}
 	all := &ast.SelectCore{Targets: []*ast.Target{{Expr: &ast.Star{}}}, From: []ast.TableExpr{&ast.TableRef{Name: name}}}
-	return x.Session.Fill(x.Ctx, t, &ast.Insert{Table: &ast.TableRef{Name: name}, Source: &ast.Select{Body: all}}, nil)
+	if err := x.Session.Fill(x.Ctx, t, &ast.Insert{Table: &ast.TableRef{Name: name}, Source: &ast.Select{Body: all}}, nil); err != nil {
+		return err
+	}
+	_, err = setPopulated(x, t.ID, true)
+	return err
+}
+
+func setPopulated(x *change.Txn, id catalog.ID, populated bool) (*catalog.Table, error) {
+	t, err := x.MutableTable(id)
+	if err != nil {
+		return nil, err
+	}
+	t.Populated = populated
+	return t, x.Catalog.Put(x.Ctx, t)
 }
 
 // applyDifference is the statement of REFRESH CONCURRENTLY. {view} stands for the view's query, and ONLY {view} for its rows. If
