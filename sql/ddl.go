@@ -563,10 +563,10 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, resu
 
 // beginFill sets State.Filling until end is called.
 func (d *ddl) beginFill(table catalog.ID) (end func()) {
-	filling, refreshing := d.state.Filling, d.state.Refreshing
-	d.state.Filling, d.state.Refreshing = table, table
+	filling, refreshing := d.state.Filling, d.state.Txn.Refreshing
+	d.state.Filling, d.state.Txn.Refreshing = table, table
 	return func() {
-		d.state.Filling, d.state.Refreshing = filling, refreshing
+		d.state.Filling, d.state.Txn.Refreshing = filling, refreshing
 		d.routines.Forget() // their plans may have skipped the table in the search path
 	}
 }

@@ -46,9 +46,9 @@ func (h routineSession) Enter(f *catalog.Function, e *write.TriggerEvent, body f
 	}
 	s.FreshenSnapshot()
 	s.Txn.Calls++
-	if clause, view := s.Txn.AsOfClause, s.Refreshing; clause != nil || view != 0 { // these concern only the calling statement
-		s.Txn.AsOfClause, s.Refreshing = nil, 0
-		defer func() { s.Txn.AsOfClause, s.Refreshing = clause, view }()
+	if clause, view := s.Txn.AsOfClause, s.Txn.Refreshing; clause != nil || view != 0 { // these concern only the calling statement
+		s.Txn.AsOfClause, s.Txn.Refreshing = nil, 0
+		defer func() { s.Txn.AsOfClause, s.Txn.Refreshing = clause, view }()
 	}
 	in := s.Frame
 	in.Applying = false

@@ -69,7 +69,7 @@ func TestUnsafeIsListed(t *testing.T) {
 }
 
 // TestPanicsAreGuarded checks that only package guard stops the panic of a bug. The other files recover panics of their own types, with
-// which they leave deep recursions.
+// which they leave deep recursions. Package invariant only passes a panic on to a goroutine that cannot recover.
 func TestPanicsAreGuarded(t *testing.T) {
 	var files []string
 	call := regexp.MustCompile(`[ (]recover\(\)[^ ]|= recover\(\)`)
@@ -79,7 +79,8 @@ func TestPanicsAreGuarded(t *testing.T) {
 		}
 	})
 	require.ElementsMatch(t, []string{"sql/guard/guard.go", "sql/exec/run/paging.go", "sql/types/geometry/shape.go", "sql/types/jsonpath/parse.go",
-		"sql/plan/opt/optimize.go", "sql/syntax/parser/parse.go", "sql/syntax/plpgsql/parse.go", "sql/types/regex/regex.go"}, files)
+		"sql/plan/opt/optimize.go", "sql/syntax/parser/parse.go", "sql/syntax/plpgsql/parse.go", "sql/types/regex/regex.go",
+		"kv/invariant/invariant.go"}, files)
 }
 
 // TestPlanNodesAreComplete checks that each kind of physical node has a case wherever all kinds need one. The compiler does not check

@@ -3,6 +3,7 @@ package plan
 import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -43,10 +44,10 @@ type Logical struct {
 	Uses []catalog.ID
 	// ReadOnly says that the statement neither writes nor locks.
 	ReadOnly bool
-	// AsOf is the expression of AS OF SYSTEM TIME. AsOfInEffect means that the transaction was opened for this clause. Otherwise, the
-	// statement would read at another time, and must not run.
-	AsOf         expr.Expr
-	AsOfInEffect bool
+	// AsOf is the expression of AS OF SYSTEM TIME, and AsOfClause its syntax tree. The statement may run only in a transaction that was opened
+	// for this tree. It would otherwise read at another time.
+	AsOf       expr.Expr
+	AsOfClause ast.Expr
 }
 
 // ResultColumn describes a result column, as in the protocol's RowDescription message.

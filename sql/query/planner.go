@@ -476,7 +476,7 @@ func (pl *Planner) optimizeOne(pc *bind.Context, logical *plan.Logical) (*plan.P
 			}
 		}
 	}
-	if logical.AsOf != nil && !logical.AsOfInEffect {
+	if logical.AsOf != nil && logical.AsOfClause != pl.state.Txn.AsOfClause {
 		return nil, sqlstate.Unsupported("AS OF SYSTEM TIME in a subquery or nested statement").
 			WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")
 	}
@@ -503,9 +503,9 @@ func (pl *Planner) Context(coll *catalog.Collection, declared []*types.T) *bind.
 			path.Schemas, path.Role = searchPath, 0
 			return bind.CatalogOf(coll.WithPath(path))
 		},
-		Auth: bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
-		Past: pl.past.planPast, AsOfInEffect: pl.state.Txn.AsOfClause,
-		Refresh: pl.state.Refreshing,
+		Auth:    bind.Authorizer{Privileges: pl.access.CheckAccess, Policies: pl.access.Policies, MayExecute: pl.access.MayExecute},
+		Past:    pl.past.planPast,
+		Refresh: pl.state.Txn.Refreshing,
 		Replica: pl.state.Vars.Planner.Replica, SystemViews: pl.state.Vars.Planner.SystemViews, NoInlining: !pl.state.FastPaths(),
 	}
 }

@@ -45,7 +45,7 @@ var ways = map[string]map[reflect.Type]string{
 		state:     "Temp Filling Active EndedInside",
 		args:      "Subscriber Maintenance",
 		frame:     "Limits Stable Applying Firing Event Installing",
-		txn:       "AsOf AnyReplica Defined LastDefinition",
+		txn:       "AsOf AsOfClause AnyReplica Defined LastDefinition Refreshing",
 		freshness: "onStandby",
 		eval:      "Seed",
 		parts:     "portals past",

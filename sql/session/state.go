@@ -104,8 +104,6 @@ type State struct {
 	Journal journal.Writer
 	// Filling is the table or materialized view that CREATE TABLE AS or REFRESH fills.
 	Filling catalog.ID
-	// Refreshing is Filling, but 0 within the functions that the statement calls (bind.Context.Refresh).
-	Refreshing catalog.ID
 	// Active are the plans that are being executed: the statement's plan, and those of the functions that it calls.
 	Active []*plan.Physical
 	// EndedInside means that the running procedure or DO block has ended a transaction.

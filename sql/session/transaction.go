@@ -65,6 +65,8 @@ type Txn struct {
 	AsOf hlc.Timestamp
 	// AsOfClause is the clause that has given AsOf, if it belongs to a query.
 	AsOfClause ast.Expr
+	// Refreshing is State.Filling, but 0 within the functions that the statement calls (bind.Context.Refresh).
+	Refreshing catalog.ID
 	// AnyReplica says that the nearest replica may serve the reads at AsOf.
 	AnyReplica bool
 	// Deferred contains the checks that run at the end of the transaction.

@@ -46,6 +46,8 @@ func TestReadDuringRefresh(t *testing.T) {
 	define("RETURN 0")
 	c.Must(ctx, `CREATE TABLE b AS SELECT generate_series(1, 3) x; CREATE MATERIALIZED VIEW m AS SELECT x, f() FROM b;
 		CREATE UNIQUE INDEX ON m (x); UPDATE b SET x = x + 10`)
+	c.Must(ctx, "EXPLAIN ANALYZE CREATE MATERIALIZED VIEW explained AS SELECT x, f() FROM b")
+	require.Equal(t, "[3]", c.Line("SELECT count(*) FROM explained"))
 	define("RETURN (SELECT sum(x) FROM public.m)")
 	require.Equal(t, "55000", sqlclient.Code(c.Exec(ctx, "REFRESH MATERIALIZED VIEW m")))
 	c.Must(ctx, "REFRESH MATERIALIZED VIEW CONCURRENTLY m")

@@ -173,8 +173,6 @@ type Context struct {
 	// OpClass returns the operator family and the input type of a class of B-trees, or of the default class of t if name is empty.
 	// If OpClass is nil, the classes in ON CONFLICT are not compared. The statement must then not be executed.
 	OpClass func(name string, t *types.T) (family catalog.ID, takes types.OID, exists bool)
-	// AsOfInEffect is the clause AS OF SYSTEM TIME for which the transaction was opened, or nil.
-	AsOfInEffect ast.Expr
 	// Past plans a query with AS OF SYSTEM TIME whose rows the statement writes. rows returns the result in types of the present
 	// catalog. result describes it for a new table. If Past is nil, such queries are refused.
 	Past func(pc *Context, q *PastQuery) (rows *catalog.Virtual, result []plan.ResultColumn, err error)
@@ -313,8 +311,6 @@ func (b *binder) builtinCalled(e *ast.FuncCall) error {
 
 // binder holds the state of binding one statement.
 type binder struct {
-	// subqueryNames has the column name of each scalar subquery, which a select list inherits.
-	subqueryNames map[*ast.Subquery]string
 	// past is the source of the statement's INSERT if it has AS OF SYSTEM TIME. sharesParams is set in the binder of this source,
 	// which does not see all uses of the parameters.
 	past         *ast.Select

@@ -41,6 +41,8 @@ type level struct {
 	locking []*ast.Locking
 	// merge is set if the level is a MERGE.
 	merge *mergeState
+	// subqueryNames has the column name of each scalar subquery, which a select list inherits.
+	subqueryNames map[*ast.Subquery]string
 }
 
 // groupingUse is a call of GROUPING(...). It is resolved after the grouping keys are known.

@@ -50,7 +50,7 @@ func (b *binder) bindTopSelect(q *ast.Select, out *plan.Logical) error {
 		if err != nil {
 			return err
 		}
-		out.AsOf, out.AsOfInEffect = x, q.AsOf == b.pc.AsOfInEffect
+		out.AsOf, out.AsOfClause = x, q.AsOf
 		present := *q
 		present.AsOf = nil
 		q = &present
@@ -446,7 +446,7 @@ func (b *binder) targets(list []*ast.Target) ([]target, error) {
 		}
 		name := t.As
 		if name == "" {
-			name = ast.BoundOutputName(t.Expr, b.subqueryNames)
+			name = ast.BoundOutputName(t.Expr, b.level.subqueryNames)
 			b.pc.Notes.NoteName(t, name)
 		}
 		out = append(out, target{name: name, x: x, pos: t.Expr.Position(), source: t.Expr})

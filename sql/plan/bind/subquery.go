@@ -40,10 +40,10 @@ func (b *binder) scalarSubquery(e *ast.Subquery) (expr.Expr, error) {
 	if len(bq.cols) != 1 {
 		return nil, errorf(sqlstate.SyntaxError, e.Pos, "subquery must return only one column")
 	}
-	if b.subqueryNames == nil {
-		b.subqueryNames = map[*ast.Subquery]string{}
+	if b.level.subqueryNames == nil {
+		b.level.subqueryNames = map[*ast.Subquery]string{}
 	}
-	b.subqueryNames[e] = bq.cols[0].name
+	b.level.subqueryNames[e] = bq.cols[0].name
 	return b.newSubquery(expr.SubScalar, sp, b.md.Columns[sp.Cols[0]].T), nil
 }
 

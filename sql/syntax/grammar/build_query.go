@@ -1,7 +1,6 @@
 package grammar
 
 import (
-	"cmp"
 	"slices"
 
 	gast "github.com/pingcap/tidb/pkg/parser/ast"
@@ -29,48 +28,7 @@ func (p *Parser) buildQuery(n gast.Node, at int) *ast.Select {
 	default:
 		p.Fail()
 	}
-	return p.finishQuery(q, t)
-}
-
-// finishQuery removes the parentheses around the body of q, and checks that its clauses fit together. t is the tail of q, or nil.
-func (p *Parser) finishQuery(q *ast.Select, t *tail) *ast.Select {
-	if inner, ok := q.Body.(*ast.Select); ok {
-		p.addClauses(inner, q, t)
-		q = inner
-	}
-	if t != nil && t.withTies {
-		if q.OrderBy == nil {
-			p.ErrorAt(t.tiesPos, sqlstate.SyntaxError, "WITH TIES cannot be specified without ORDER BY clause")
-		}
-		if slices.ContainsFunc(q.Locking, func(l *ast.Locking) bool { return l.Wait == ast.LockSkipLocked }) {
-			p.ErrorAt(t.tiesPos, sqlstate.SyntaxError, "SKIP LOCKED and WITH TIES options cannot be used together")
-		}
-	}
-	if _, ok := q.Body.(*ast.SetOp); ok && q.Locking != nil {
-		p.ErrorAt(ast.NoPos, sqlstate.FeatureNotSupported, "%s is not allowed with UNION/INTERSECT/EXCEPT", q.Locking[0].Strength)
-	}
-	return q
-}
-
-// addClauses moves the clauses around a query in parentheses into this query. Parentheses make no subquery. For example,
-// (SELECT id FROM t LIMIT 1) ORDER BY id FOR UPDATE sorts all of t, and locks its first row. t is the tail of outer. rwQuery has refused a second WITH.
-func (p *Parser) addClauses(q, outer *ast.Select, t *tail) {
-	twice := func(clause string, at ast.Pos) {
-		p.ErrorAt(at, sqlstate.SyntaxError, "multiple %s clauses not allowed", clause)
-	}
-	switch {
-	case q.OrderBy != nil && outer.OrderBy != nil:
-		twice("ORDER BY", outer.OrderBy[0].Expr.Position())
-	case q.Offset != nil && outer.Offset != nil:
-		twice("OFFSET", t.offsetPos)
-	case q.Limit != nil && outer.Limit != nil:
-		twice("LIMIT", t.limitPos)
-	case q.AsOf != nil && outer.AsOf != nil:
-		twice("AS OF SYSTEM TIME", outer.AsOf.Position())
-	}
-	q.With, q.AsOf = cmp.Or(q.With, outer.With), cmp.Or(q.AsOf, outer.AsOf)
-	q.Offset, q.Limit, q.WithTies = cmp.Or(q.Offset, outer.Offset), cmp.Or(q.Limit, outer.Limit), q.WithTies || outer.WithTies
-	q.OrderBy, q.Locking = append(q.OrderBy, outer.OrderBy...), append(q.Locking, outer.Locking...)
+	return finishQuery(q, t, p.ErrorAt)
 }
 
 func (p *Parser) buildSubquery(n gast.ExprNode) *ast.Select {
@@ -183,7 +141,7 @@ func (p *Parser) buildMember(n gast.Node) ast.QueryBody {
 		q.Body = p.buildSetOps(n.Selects)
 		hoistInto(q)
 		q.Pos = q.Body.Position()
-		return p.simplify(p.finishQuery(q, t))
+		return p.simplify(finishQuery(q, t, p.ErrorAt))
 	}
 	p.Fail()
 	return nil

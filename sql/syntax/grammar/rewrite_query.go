@@ -77,27 +77,13 @@ func (p *Parser) rwQuery() {
 	if p.Is(token.WITH) {
 		at := p.Pos()
 		p.rwWith()
-		if p.wrapsWith(p.Index) { // the grammar would drop the inner clause
+		if wrapsWith(p.Tokens, p.Index) { // the grammar would drop the inner clause
 			p.ErrorAt(at, sqlstate.SyntaxError, "multiple WITH clauses not allowed")
 		}
 	}
 	p.rwQueryBody()
 	p.rwTails()
 	p.Depth = depth
-}
-
-// wrapsWith reports whether the body of a query at token i is no set operation, but a query in parentheses that has a WITH clause.
-func (p *Parser) wrapsWith(i int) bool {
-	for ; p.Tokens[i].Kind == '('; i++ {
-		switch p.Tokens[min(int(p.Tokens[i].Match)+1, len(p.Tokens)-1)].Keyword {
-		case token.UNION, token.INTERSECT, token.EXCEPT:
-			return false
-		}
-		if p.Tokens[i+1].Keyword == token.WITH {
-			return true
-		}
-	}
-	return false
 }
 
 // rwQueryBody writes SELECTs and the set operations between them.
