@@ -308,7 +308,7 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 			}
 		}
 	}
-	if arg.Type().Family != types.FamRecord {
+	if arg.Type().Family != types.FamRecord && len(list) > 1 { // a single item needs no common type
 		if e, err := r.inConstants(s, arg, list, not); e != nil || err != nil {
 			return e, err
 		}
@@ -373,14 +373,11 @@ func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not boo
 	if err != nil || t == nil {
 		return nil, nil
 	}
-	name, right := "=", t
+	name := "="
 	if not {
 		name = "<>"
 	}
-	if len(list) == 1 {
-		right = list[0].Type()
-	}
-	if op, err := r.userOperator(name, arg.Type(), right); err != nil || op != nil && (len(list) == 1 || t.IsArray() || types.ArrayOf(t) == nil) {
+	if op, err := r.userOperator(name, arg.Type(), t); err != nil || op != nil && (t.IsArray() || types.ArrayOf(t) == nil) {
 		return nil, err
 	} else if op != nil {
 		array, err := NewArrayOf(s, types.ArrayOf(t), list)

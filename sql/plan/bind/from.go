@@ -470,7 +470,7 @@ func (b *binder) funcItem(fs *plan.FuncScan, it *nsItem, e ast.Expr, defs []ast.
 		return sqlstate.New(sqlstate.InvalidColumnReference, "JSON_TABLE function has %d columns available but %d columns specified", n, len(te.Alias.Columns))
 	}
 	item := plan.FuncItem{Call: x}
-	name := ast.OutputName(e)
+	name := ast.BoundOutputName(e, b.level.subqueryNames)
 	add := func(name string, t *types.T) {
 		id := b.newColumn(plan.Column{Name: name, T: t, Collated: anyCollated(b.md, x)})
 		item.Cols = append(item.Cols, id)

@@ -215,6 +215,7 @@ func (p *printer) explicitCast(e *ast.Cast) {
 	case *ast.Array:
 		if t.IsArray() && !p.unbound {
 			p.array(x, t)
+			p.wIf(t.Typmod != -1 && len(x.Elems) > 0, "::"+p.typeName(t)) // the elements are printed without the modifier
 			return
 		}
 	case *ast.Row:

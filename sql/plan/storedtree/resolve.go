@@ -8,6 +8,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -16,6 +17,9 @@ import (
 // The notes are those of binding the tree. The tree cannot be bound again afterwards.
 func (codec Codec) Resolve(notes *Notes, tree ast.Node) error {
 	r := resolver{codec, notes}
+	if err := r.checkSharedLiterals(tree); err != nil {
+		return err
+	}
 	ast.EachNode(tree, r.nameOutput)
 	ast.EachNode(tree, r.listVersions)
 	if err := writeCasts(r.Notes, tree); err != nil {
@@ -28,7 +32,6 @@ func (codec Codec) Resolve(notes *Notes, tree ast.Node) error {
 	r.markUsed(tree)
 	ast.EachNode(tree, omitName)
 	eachOperator(tree, func(op *ast.Operator) { op.Schema = "" })
-	ast.EachNode(tree, r.keepSharedLiterals)
 	ast.ReplaceExprs(tree, r.constant)
 	return nil
 }
@@ -321,30 +324,41 @@ func omitName(node any) {
 	}
 }
 
-// keepSharedLiterals exempts a literal from the step constant if its comparisons give it different types. For example, '0.1' IN (r, n) compares
-// it as a real and as a numeric, and no single constant can stand for both.
-func (r resolver) keepSharedLiterals(node any) {
-	switch n := node.(type) {
-	case *ast.In:
-		r.keepIfShared(n.X, n.List)
-	case *ast.Between:
-		r.keepIfShared(n.X, []ast.Expr{n.Low, n.High})
-	}
+// checkSharedLiterals refuses a literal that its comparisons convert to different types, because no single constant can stand for it.
+// The parser has separated the comparisons of the usual forms (sql/syntax/grammar/sharedliteral.go).
+func (r resolver) checkSharedLiterals(tree ast.Node) (err error) {
+	ast.EachNode(tree, func(node any) {
+		shared := false
+		switch n := node.(type) {
+		case *ast.In:
+			shared = ast.Is[*ast.Row](n.X) && r.hasSharedLiteral(n.X, n.List)
+		case *ast.Between:
+			shared = r.hasSharedLiteral(n.X, []ast.Expr{n.Low, n.High})
+		}
+		if shared {
+			err = sqlstate.Unsupported("a stored expression that compares one literal with values of different types").WithHint("Cast the literal.")
+		}
+	})
+	return err
 }
 
-// keepIfShared is keepSharedLiterals for an operand x that is compared with each of others.
-func (r resolver) keepIfShared(x ast.Expr, others []ast.Expr) {
+// hasSharedLiteral reports whether x, or a field of it, is a literal for which others have different types.
+func (r resolver) hasSharedLiteral(x ast.Expr, others []ast.Expr) bool {
 	switch x := x.(type) {
+	case *ast.Collate:
+		return r.hasSharedLiteral(x.X, others)
 	case *ast.String:
 		seen := map[types.OID]bool{}
 		for _, other := range others {
-			if bound := r.Exprs[other]; bound != nil {
-				seen[bound.Type().OID] = true
+			switch bound := r.Exprs[other]; {
+			case bound == nil:
+			case bound.Type().Category == types.CatString || bound.Type().OID == types.OIDUnknown: // the literal stays a string
+				seen[types.OIDText] = true
+			default:
+				seen[bound.Type().Basic().OID] = true
 			}
 		}
-		if len(seen) > 1 {
-			delete(r.Exprs, x)
-		}
+		return len(seen) > 1
 	case *ast.Row:
 		for i, field := range x.Elems {
 			var column []ast.Expr
@@ -353,9 +367,12 @@ func (r resolver) keepIfShared(x ast.Expr, others []ast.Expr) {
 					column = append(column, row.Elems[i])
 				}
 			}
-			r.keepIfShared(field, column)
+			if r.hasSharedLiteral(field, column) {
+				return true
+			}
 		}
 	}
+	return false
 }
 
 // constant replaces a literal by a constant of the type to which the binder has converted it.

@@ -55,7 +55,7 @@ func addClauses(q, outer *ast.Select, t *tail, fail failFunc) {
 	q.OrderBy, q.Locking = append(q.OrderBy, outer.OrderBy...), append(q.Locking, outer.Locking...)
 }
 
-// wrapsWith reports whether the body of a query at token i is no set operation, but a query in parentheses that has a WITH clause.
+// wrapsWith reports whether the query body at token i is a single query in parentheses that begins with WITH.
 func wrapsWith(tokens []token.Token, i int) bool {
 	for ; tokens[i].Kind == '('; i++ {
 		switch tokens[min(int(tokens[i].Match)+1, len(tokens)-1)].Keyword {

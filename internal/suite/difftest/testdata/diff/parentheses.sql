@@ -64,11 +64,29 @@ table named;
 -- A literal gets a type for each of its comparisons, also in a stored expression.
 create table mixed (r real, n numeric, d date, ts timestamp, s text, i int);
 insert into mixed values (0.1, 5, '2020-01-01', '2020-01-01 06:00', '7', 7);
--- @each test = '0.1' in (r, n) | '0.1' between r and n | '2020-01-01 12:00' not in (d, ts) | '007' in (s, i) | ('0.1', 1) in ((r, 1), (n, 1))
+-- @each test = '0.1' in (r, n) | '0.1' between r and n | '2020-01-01 12:00' not in (d, ts) | '007' in (s, i) | ('0.1' collate "C") in (r, n) | '16777217' in (16777216, 1::real, i)
 do $$ begin create view tested as select {test} as result from mixed; assert (table tested) = (select {test} from mixed); drop view tested; end $$;
 alter table mixed add check ('2020-01-01 12:00' not in (d, ts));
 create view printed as select '0.1' in (r, n) as a, '0.1' between r and n as b from mixed;
 select pg_get_viewdef('printed');
+
+-- The stored constants do not depend on the settings of a later session.
+set datestyle = iso, mdy;
+create view frozen as select '01/01/2020 06:00' between ts and '2020-05-05' as a, '01/02/2020' not between d and ts + interval '2 days' as b,
+  '01/02/2020' in (d + 1, ts, '2020-05-05', '2020-06-06') as c from mixed;
+set datestyle = iso, dmy;
+table frozen;
+reset datestyle;
+
+-- A single item of IN is compared with =. Several items without columns get a common type.
+-- @each test = r in (0.1) | r not in (0.1) | 'a'::char(3) in ('a '::text) | 'a '::varchar in ('a'::char(3)) | r in (0.1, n, 0.5) | r not in (0.1, n, 0.5) | i in ('1.5', n, 2.5) | d in ('2020-01-01 10:00', ts, timestamp '2021-01-01')
+select {test} from mixed;
+
+-- The definition of a view keeps the modifier of an array's type.
+create view rounded as select array[n / 3]::numeric(2, 1)[] as a, array[['abcd']]::varchar(2)[] as b from mixed;
+do $$ begin execute 'create view reloaded as ' || pg_get_viewdef('rounded'); end $$;
+table reloaded;
+select (select k from cast((select * from (select 1 k) s) as text)) from (select '9' k) z;
 
 -- A join may nest on the right of FULL JOIN without parentheses.
 -- @each right = t b join u on b.id = u.a - 8 | t b cross join u | t b full join t c join u on true on b.id = c.id + 3
