@@ -402,7 +402,11 @@ func (d *ddl) changeUnlessInUse(st ast.Statement, used map[catalog.ID]string) er
 func (d *ddl) writtenWithNewConstraint(was, is catalog.Descriptor) *catalog.Table {
 	old, _ := was.(*catalog.Type)
 	now, _ := is.(*catalog.Type)
-	if old == nil || now == nil || now.Domain == nil || len(now.Domain.Checks) <= len(old.Domain.Checks) && (old.Domain.NotNull || !now.Domain.NotNull) {
+	if old == nil || now == nil || now.Domain == nil {
+		return nil
+	}
+	addsCheck, addsNotNull := len(now.Domain.Checks) > len(old.Domain.Checks), now.Domain.NotNull && !old.Domain.NotNull
+	if !addsCheck && !addsNotNull {
 		return nil
 	}
 	isChanged := func(t *types.T) bool { return catalog.ID(t.OID) == now.ID }
@@ -561,7 +565,7 @@ func (d *ddl) Fill(ctx context.Context, t *catalog.Table, st ast.Statement, resu
 	return fill()
 }
 
-// beginFill sets State.Filling until end is called.
+// beginFill sets State.Filling and Txn.Refreshing until end is called.
 func (d *ddl) beginFill(table catalog.ID) (end func()) {
 	filling, refreshing := d.state.Filling, d.state.Txn.Refreshing
 	d.state.Filling, d.state.Txn.Refreshing = table, table

@@ -65,9 +65,8 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 	if p.held != nil {
 		return s.sendHeld(p, rowsMax, x)
 	}
-	if s.state.Txn.AsOfClause != nil && mayReadRows(p) { // it would silently read the past too
-		return sqlstate.Unsupported("a further query in the batch of a query with AS OF SYSTEM TIME").
-			WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")
+	if s.state.Txn.AsOfClause != nil && mayReadRows(p) {
+		return errAfterPastQuery()
 	}
 	s.advisory.BeginStatement()
 	policy := s.retryPolicy(p, rowsMax, x)
@@ -103,6 +102,12 @@ func (s *Session) advancePortal(p *portal, rowsMax int64, x execution) (err erro
 		}
 		return err
 	})
+}
+
+// errAfterPastQuery is the error of a query that would read the past, because an earlier one has opened the implicit transaction there.
+func errAfterPastQuery() error {
+	return sqlstate.Unsupported("a further query in the batch of a query with AS OF SYSTEM TIME").
+		WithHint("BEGIN AS OF SYSTEM TIME makes all of a transaction read the past.")
 }
 
 // mayReadRows reports whether the statement of a portal is a query or runs one.

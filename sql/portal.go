@@ -697,6 +697,9 @@ func (p *portal) awaitsSnapshot() bool {
 // start opens the execution of a portal, and suspends it before its first row.
 func (ps *portals) start(p *portal) (err error) {
 	defer guard.Values(&err)
+	if ps.state.Txn.AsOfClause != nil {
+		return errAfterPastQuery()
+	}
 	p.executing = true // planning and Suspend can call functions
 	defer func() { p.executing = false }()
 	if err := ps.enter(p, false); err != nil {

@@ -76,7 +76,7 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 			if f, ok := errors.AsType[*change.FunctionError](problem); ok {
 				path := s.ddl.privatePaths[f.Role]
 				line += fmt.Sprintf(" (functions ran with the search path %s)", path.text)
-				unproven = unproven || path.lacksSchema
+				unproven = unproven || path.lacksSchema && isAboutResults(e.Code)
 			}
 			if unproven {
 				v.Skipped = append(v.Skipped, line)
@@ -91,6 +91,11 @@ func (srv *Server) verifyDatabase(ctx context.Context, name string, v *Verdict) 
 
 // unevaluated has the errors of a function that needs another search path or a privilege.
 var unevaluated = []sqlstate.Code{sqlstate.UndefinedFunction, sqlstate.UndefinedTable, sqlstate.UndefinedObject, sqlstate.InsufficientPrivilege}
+
+// isAboutResults reports whether other results of a function can explain an error. They cannot explain an unreadable row, for example.
+func isAboutResults(code sqlstate.Code) bool {
+	return code == "XX002" || slices.Contains([]sqlstate.Code{"22", "23", "P0"}, code[:2])
+}
 
 // privatePaths caches the search path for the code of each role. It is valid for one snapshot of one database.
 //

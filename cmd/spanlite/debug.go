@@ -68,7 +68,11 @@ see 'spanlite doctor', which reads no data.`,
 				return errors.Join(failed...)
 			}
 			fmt.Printf("the replicas of %d ranges agree, and all objects can be read\n", ranges)
-			fmt.Printf("the rows of all tables (%d) agree with their constraints and indexes\n", verdict.Tables)
+			except := ""
+			if len(verdict.Skipped) > 0 {
+				except = fmt.Sprintf(", except perhaps those that were skipped (%d)", len(verdict.Skipped))
+			}
+			fmt.Printf("the rows of all tables (%d) agree with their constraints and indexes%s\n", verdict.Tables, except)
 			return nil
 		}),
 	}

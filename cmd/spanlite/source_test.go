@@ -69,7 +69,7 @@ func TestUnsafeIsListed(t *testing.T) {
 }
 
 // TestPanicsAreGuarded checks that only package guard stops the panic of a bug. The other files recover panics of their own types, with
-// which they leave deep recursions. Package invariant only passes a panic on to a goroutine that cannot recover.
+// which they leave deep recursions. Package invariant recovers only to panic again on a new goroutine.
 func TestPanicsAreGuarded(t *testing.T) {
 	var files []string
 	call := regexp.MustCompile(`[ (]recover\(\)[^ ]|= recover\(\)`)

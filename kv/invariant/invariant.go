@@ -65,7 +65,8 @@ func Check(ok bool, format string, args ...any) {
 // the node would hang instead of failing over.
 func ExitOnPanic() {
 	if p := recover(); p != nil {
-		// Unlike os.Exit, a panic also reaches the file of debug.SetCrashOutput. The new goroutine inherits the label of a job.
+		// No caller can recover a panic on a new goroutine. Unlike os.Exit, it writes the crash report. The goroutine inherits
+		// the pprof labels, so the report names the job.
 		report := fmt.Sprintf("%v\n\n%s", p, debug.Stack())
 		go func() { panic(report) }()
 		select {}

@@ -63,9 +63,9 @@ type Txn struct {
 	Savepoints []Savepoint
 	// AsOf is the timestamp of AS OF SYSTEM TIME, or 0.
 	AsOf hlc.Timestamp
-	// AsOfClause is the clause that has given AsOf, if it belongs to a query.
+	// AsOfClause is the clause of the query that has opened this transaction. It is nil after BEGIN AS OF SYSTEM TIME, and within functions.
 	AsOfClause ast.Expr
-	// Refreshing is State.Filling, but 0 within the functions that the statement calls (bind.Context.Refresh).
+	// Refreshing is the table that the current statement fills. It is 0 in the statement's functions, which must see a materialized view as a table.
 	Refreshing catalog.ID
 	// AnyReplica says that the nearest replica may serve the reads at AsOf.
 	AnyReplica bool

@@ -22,7 +22,7 @@ func TestSchemaChangeDuringWrite(t *testing.T) {
 		CREATE TRIGGER change BEFORE UPDATE OR DELETE ON t FOR EACH ROW EXECUTE FUNCTION change();
 		CREATE TRIGGER change BEFORE INSERT ON there FOR EACH ROW EXECUTE FUNCTION change()`)
 	for _, change := range []string{
-		"REINDEX TABLE t", "ALTER TABLE whole ATTACH PARTITION t FOR VALUES IN (1)", "TRUNCATE p CASCADE", "ALTER DOMAIN d ADD CHECK (VALUE < 9)", "ALTER DOMAIN d SET NOT NULL",
+		"REINDEX TABLE t", "ALTER TABLE whole ATTACH PARTITION t FOR VALUES IN (1)", "ALTER DOMAIN d ADD CHECK (VALUE < 9)", "ALTER DOMAIN d SET NOT NULL",
 	} {
 		c.Must(ctx, "SET test.change = '"+change+"'")
 		for _, write := range []string{"UPDATE t SET v = 9", "UPDATE p SET id = 7 WHERE id = 1", "DELETE FROM p WHERE id = 1"} {

@@ -150,6 +150,7 @@ func TestVerifyWithTwoOwners(t *testing.T) {
 		v := verdict(t.Context(), t, c)
 		require.Empty(t, v.Problems, k)
 		require.Len(t, v.Skipped, k.skipped, k)
+		require.NotContains(t, strings.Join(v.Skipped, ""), "ran as", k)
 		require.Empty(t, exec(t, s, "select * from verify_heapam('part') union all select * from verify_heapam('of_domain')"), k)
 		exec(t, s, "drop table p, of_domain; drop domain d; drop function f")
 	}
@@ -174,4 +175,6 @@ func TestVerifyRaisesNoFalseAlarm(t *testing.T) {
 
 	exec(t, s, "alter function is_admin set search_path = public")
 	require.Len(t, verdict(t.Context(), t, c).Skipped, 1)
+	exec(t, s, "create or replace function is_admin(citext) returns bool immutable set search_path = public language sql as 'select false'")
+	require.Len(t, verify(t.Context(), t, c), 3, "a function with its own search path counts")
 }

@@ -225,8 +225,8 @@ func (q *constraintQueue) firstRowRefers(c *fkCheck, value []byte) (bool, error)
 	return true, nil
 }
 
-// findLive does the first step of isVoid for the late checks of a batch, in one round. Each would otherwise need a round trip once the
-// transaction has spilled. The result has the checks that are certainly not void.
+// findLive reads the first row of each late check in one round, because isVoid needs a round trip for each after a spill. It returns the
+// checks whose row still has its values, and removes that row from the others.
 func (q *constraintQueue) findLive(checks []fkCheck) (map[*fkCheck]bool, error) {
 	var late []*fkCheck
 	var rowKeys [][]byte
@@ -285,7 +285,13 @@ func (q *constraintQueue) queueKey(w *writer, i int, old, row types.Row) error {
 // have been deferred since, or before the end of the calling statement.
 func (q *constraintQueue) repetitionMatters(x *catalog.Index) bool {
 	r := q.r
-	return len(r.Deferred.uniques) > 0 && len(r.Deferred.triggers) > 0 || len(*r.Active) > 1 && !r.defers(x.ConstraintOID, x.Deferrable, x.Deferred)
+	statements := 0
+	for _, p := range *r.Active {
+		if p.Root != nil || p == r.Plan { // the others come from writingPlan
+			statements++
+		}
+	}
+	return len(r.Deferred.uniques) > 0 && len(r.Deferred.triggers) > 0 || statements > 1 && !r.defers(x.ConstraintOID, x.Deferrable, x.Deferred)
 }
 
 // constraintKey returns the prefix of a row's entry in index i that must be unique. It returns nil if row is nil or cannot violate

@@ -442,8 +442,8 @@ func (q *constraintQueue) refuse(a fkAction, child *catalog.Table, fk *catalog.F
 	keyExists := func() (bool, error) {
 		return q.hasKey(&fkCheck{related: a.w.Related, fk: fk, values: values}, parent)
 	}
-	// NO ACTION allows the removal if the key exists again. After a spill, this lookup costs a round trip for each key. So if the early
-	// search has found no reference, the lookup waits until one turns up. A partitioned table needs none, because each partition has its own action.
+	// NO ACTION allows the removal if the key exists again. That lookup costs a round trip after a spill. So it comes last if the early
+	// search has found no reference. A partitioned child skips it, because each partition has its own action.
 	keyLast := replaced && !fk.Period && (child.Partitioned() || q.batch.seemsUnreferenced())
 	if fk.Period {
 		var err error
@@ -514,10 +514,11 @@ func (q *constraintQueue) changeRows(a fkAction, child *plan.TableWrite, fk *cat
 			return err
 		}
 	}
+	var routed *plan.TableWrite
 	p.router = func() (*target, error) { // rows move only below the table that has declared the foreign key
 		w, err := q.writerFor(a, top.ID, true)
-		if err == nil {
-			*active = append(*active, writingPlan(w.plan, true))
+		if err == nil && w.plan != routed {
+			routed, *active = w.plan, append(*active, writingPlan(w.plan, true))
 		}
 		return &target{w: w}, err
 	}

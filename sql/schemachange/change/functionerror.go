@@ -17,12 +17,14 @@ type FunctionError struct {
 func (e *FunctionError) Error() string { return e.Err.Error() }
 func (e *FunctionError) Unwrap() error { return e.Err }
 
-// NoteFunctions wraps err in a FunctionError if one of parts uses a user-defined function or operator. The parts are as for
-// catalog.References. err may be nil.
+// NoteFunctions wraps err in a FunctionError if one of parts uses a user-defined operator, or a function without its own search
+// path. The parts are as for catalog.References. err may be nil.
 func NoteFunctions(coll *catalog.Collection, role catalog.ID, err error, parts ...any) error {
 	isCode := func(id catalog.ID) bool {
-		switch coll.ByID(id).(type) {
-		case *catalog.Function, *catalog.Operator:
+		switch d := coll.ByID(id).(type) {
+		case *catalog.Function:
+			return !slices.ContainsFunc(d.Settings, func(p catalog.Param) bool { return p.Name == "search_path" })
+		case *catalog.Operator:
 			return true
 		}
 		return false

@@ -12,7 +12,8 @@ import (
 )
 
 // VerifyDomains compares the stored values of a table with the constraints of their domains, except those that are NOT VALID. It returns
-// one error for each CHECK constraint that is violated or cannot be evaluated. Any other error is the last one.
+// one error for each CHECK constraint that is violated or cannot be evaluated. Any other error, such as a NOT NULL violation, ends the
+// scan and comes last.
 func VerifyDomains(x *change.Txn, rows catalog.Txn, t *catalog.Table) []error {
 	checked := func(n catalog.AttNum) bool {
 		c := t.Column(n)

@@ -43,7 +43,7 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	}
 	t.Reloads++
 	x.Session.Emptied(t.ID)
-	t.Populated = !stmt.NoData
+	t.Populated = false
 	t.Freeze(x.Catalog.Txn())
 	if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 		return err
@@ -51,29 +51,20 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	return fillMaterialized(x, t)
 }
 
-// fillMaterialized inserts the result of the query. The view counts as not populated meanwhile, so that a function of the query cannot
+// fillMaterialized inserts the result of the query. It marks the view as populated only afterwards, so that a function of the query cannot
 // read a part of its rows.
 func fillMaterialized(x *change.Txn, t *catalog.Table) error {
-	t, err := setPopulated(x, t.ID, false)
-	if err != nil {
-		return err
-	}
 	name := ast.ObjectName{Schema: x.Catalog.SchemaName(t.Schema), Name: t.Name}
 	all := &ast.SelectCore{Targets: []*ast.Target{{Expr: &ast.Star{}}}, From: []ast.TableExpr{&ast.TableRef{Name: name}}}
 	if err := x.Session.Fill(x.Ctx, t, &ast.Insert{Table: &ast.TableRef{Name: name}, Source: &ast.Select{Body: all}}, nil); err != nil {
 		return err
 	}
-	_, err = setPopulated(x, t.ID, true)
-	return err
-}
-
-func setPopulated(x *change.Txn, id catalog.ID, populated bool) (*catalog.Table, error) {
-	t, err := x.MutableTable(id)
+	t, err := x.MutableTable(t.ID)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	t.Populated = populated
-	return t, x.Catalog.Put(x.Ctx, t)
+	t.Populated = true
+	return x.Catalog.Put(x.Ctx, t)
 }
 
 // applyDifference is the statement of REFRESH CONCURRENTLY. {view} stands for the view's query, and ONLY {view} for its rows. If

@@ -324,7 +324,6 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 	}
 	if stmt.Materialized {
 		t.Query, t.QueryDeps = bound.text, bound.deps
-		t.Populated = !stmt.NoData
 		t.Freeze(x.Catalog.Txn())
 		if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 			return err
