@@ -308,7 +308,9 @@ func (r *Registry) NewIn(s *types.Settings, arg Expr, list []Expr, not bool) (Ex
 			}
 		}
 	}
-	if arg.Type().Family != types.FamRecord && len(list) > 1 { // a single item needs no common type
+	// A single item of another type does not get a common type with arg. The operator = decides.
+	keepsType := len(list) == 1 && list[0].Type().OID != types.OIDUnknown && list[0].Type().OID != arg.Type().OID
+	if arg.Type().Family != types.FamRecord && !keepsType {
 		if e, err := r.inConstants(s, arg, list, not); e != nil || err != nil {
 			return e, err
 		}
@@ -373,11 +375,14 @@ func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not boo
 	if err != nil || t == nil {
 		return nil, nil
 	}
-	name := "="
+	name, right := "=", t
 	if not {
 		name = "<>"
 	}
-	if op, err := r.userOperator(name, arg.Type(), t); err != nil || op != nil && (t.IsArray() || types.ArrayOf(t) == nil) {
+	if len(list) == 1 {
+		right = list[0].Type()
+	}
+	if op, err := r.userOperator(name, arg.Type(), right); err != nil || op != nil && (len(list) == 1 || t.IsArray() || types.ArrayOf(t) == nil) {
 		return nil, err
 	} else if op != nil {
 		array, err := NewArrayOf(s, types.ArrayOf(t), list)

@@ -69,16 +69,22 @@ func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 		}
 	}
 	registry := b.implied(&e.Implied)
+	parts, err := splitInList(b.level, b.s, x, list)
+	if err != nil {
+		return nil, at(err, e.Pos)
+	}
 	var tests []expr.Expr
-	for _, part := range splitInList(x, list) {
-		test, err := b.inArray(registry, x, part, e.Not)
+	for _, part := range parts {
+		items := lists.Map(part, func(i int) expr.Expr { return list[i] })
+		test, err := b.inArray(registry, x, items, e.Not)
 		if test == nil && err == nil {
-			test, err = registry.NewIn(b.s, x, part, e.Not)
+			test, err = registry.NewIn(b.s, x, items, e.Not)
 		}
 		if err != nil {
 			return nil, at(err, e.Pos)
 		}
 		tests = append(tests, test)
+		b.pc.Notes.NoteListPart(e, part)
 	}
 	switch {
 	case len(tests) == 1:
@@ -87,23 +93,6 @@ func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 		return expr.NewAnd(b.s, tests...)
 	}
 	return expr.NewOr(b.s, tests...)
-}
-
-// splitInList separates the items of x IN (list) that do not depend on the row from the others, if there are several. As in PostgreSQL,
-// only the former get a common type.
-func splitInList(x expr.Expr, list []expr.Expr) [][]expr.Expr {
-	var constants, others []expr.Expr
-	for _, item := range list {
-		if expr.IsRowIndependent(item) {
-			constants = append(constants, item)
-		} else {
-			others = append(others, item)
-		}
-	}
-	if len(constants) < 2 || others == nil || x.Type().Family == types.FamRecord {
-		return [][]expr.Expr{list}
-	}
-	return [][]expr.Expr{constants, others}
 }
 
 // inTest compares l with a row of the query of [NOT] IN. The result must be true for any row, or for all rows with NOT.

@@ -668,8 +668,12 @@ type inList struct {
 
 func (p *printer) inParts(e *ast.In) inList {
 	var in inList
-	for _, x := range e.List {
-		if p.constantInRow(x) {
+	var shared []int
+	if parts := p.notes.Lists[e]; len(parts) > 0 && p.typeOf(e.X).Family != types.FamRecord {
+		shared = parts[0].Items
+	}
+	for i, x := range e.List {
+		if _, isShared := slices.BinarySearch(shared, i); isShared && len(shared) > 1 || p.constantInRow(x) {
 			in.array = append(in.array, x)
 		} else {
 			in.each = append(in.each, x)

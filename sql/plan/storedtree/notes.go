@@ -31,6 +31,8 @@ type Notes struct {
 	Merged map[*ast.Join][]ast.Name
 	// meanings has the call that (x).f stands for, and the field or cast that f(x) stands for.
 	meanings map[ast.Expr]ast.Expr
+	// Lists has the parts of each list of IN that are compared separately.
+	Lists map[*ast.In][]ListPart
 	// names has the name of each result column without an alias.
 	names map[*ast.Target]string
 	// Fields has the type of the parameter whose fields a star stands for.
@@ -76,6 +78,7 @@ func NewNotes() *Notes {
 		Results: map[*ast.FuncTableItem]ast.Source{}, Widths: map[*ast.TableRef]int{},
 		Merged: map[*ast.Join][]ast.Name{}, Items: map[ast.TableExpr]*NotedItem{}, casts: map[expr.Expr]*ast.Cast{},
 		Operators: map[ast.OID]*expr.Operator{}, Versions: map[*ast.Target][]*ast.RowVersion{}, names: map[*ast.Target]string{},
+		Lists: map[*ast.In][]ListPart{},
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog/rowenc"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
-	"github.com/spanlite/spanlite/sql/sqlstate"
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
@@ -32,6 +31,7 @@ func (codec Codec) Resolve(notes *Notes, tree ast.Node) error {
 	r.markUsed(tree)
 	ast.EachNode(tree, omitName)
 	eachOperator(tree, func(op *ast.Operator) { op.Schema = "" })
+	ast.ReplaceExprs(tree, r.separateComparisons)
 	ast.ReplaceExprs(tree, r.constant)
 	return nil
 }
@@ -322,57 +322,6 @@ func omitName(node any) {
 			n.Name = ""
 		}
 	}
-}
-
-// checkSharedLiterals refuses a literal that its comparisons convert to different types, because no single constant can stand for it.
-// The parser has separated the comparisons of the usual forms (sql/syntax/grammar/sharedliteral.go).
-func (r resolver) checkSharedLiterals(tree ast.Node) (err error) {
-	ast.EachNode(tree, func(node any) {
-		shared := false
-		switch n := node.(type) {
-		case *ast.In:
-			shared = ast.Is[*ast.Row](n.X) && r.hasSharedLiteral(n.X, n.List)
-		case *ast.Between:
-			shared = r.hasSharedLiteral(n.X, []ast.Expr{n.Low, n.High})
-		}
-		if shared {
-			err = sqlstate.Unsupported("a stored expression that compares one literal with values of different types").WithHint("Cast the literal.")
-		}
-	})
-	return err
-}
-
-// hasSharedLiteral reports whether x, or a field of it, is a literal for which others have different types.
-func (r resolver) hasSharedLiteral(x ast.Expr, others []ast.Expr) bool {
-	switch x := x.(type) {
-	case *ast.Collate:
-		return r.hasSharedLiteral(x.X, others)
-	case *ast.String:
-		seen := map[types.OID]bool{}
-		for _, other := range others {
-			switch bound := r.Exprs[other]; {
-			case bound == nil:
-			case bound.Type().Category == types.CatString || bound.Type().OID == types.OIDUnknown: // the literal stays a string
-				seen[types.OIDText] = true
-			default:
-				seen[bound.Type().Basic().OID] = true
-			}
-		}
-		return len(seen) > 1
-	case *ast.Row:
-		for i, field := range x.Elems {
-			var column []ast.Expr
-			for _, other := range others {
-				if row, ok := other.(*ast.Row); ok && i < len(row.Elems) {
-					column = append(column, row.Elems[i])
-				}
-			}
-			if r.hasSharedLiteral(field, column) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // constant replaces a literal by a constant of the type to which the binder has converted it.

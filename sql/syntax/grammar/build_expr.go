@@ -74,7 +74,7 @@ func (p *Parser) buildExpr(n gast.ExprNode) ast.Expr {
 				in.Query, in.List = sub.Query, nil
 			}
 		}
-		return expandIn(in)
+		return in
 	case *gast.BetweenExpr:
 		b := &ast.Between{X: p.operand(n.Expr), Low: p.operand(n.Left), High: p.operand(n.Right), Not: n.Not}
 		b.Pos = b.X.Position()

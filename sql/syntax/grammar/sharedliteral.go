@@ -4,7 +4,7 @@ import (
 	"github.com/spanlite/spanlite/sql/syntax/ast"
 )
 
-// A literal takes its type from the other operand of its comparison. In '0.1' IN (r, n), it is a real for one comparison and a numeric for
+// A literal takes its type from the other operand of its comparison. In '0.1' BETWEEN r AND n, it is a real for one comparison and a numeric for
 // the other. A stored tree has one constant for each literal, so this file gives each comparison its own copy, as PostgreSQL does.
 
 // copyOfLiteral returns a copy of e if it is a string literal, with or without COLLATE. Otherwise it returns nil.
@@ -35,40 +35,4 @@ func expandBetween(b *ast.Between) ast.Expr {
 		return &ast.Or{Pos: b.Pos, Args: []ast.Expr{compareLiteral(b.X, "<", b.Low, b.OpPos), compareLiteral(b.X, ">", b.High, b.OpPos)}}
 	}
 	return &ast.And{Pos: b.Pos, Args: []ast.Expr{compareLiteral(b.X, ">=", b.Low, b.OpPos), compareLiteral(b.X, "<=", b.High, b.OpPos)}}
-}
-
-// expandIn is like expandBetween for IN with a list. The items without columns stay in one list, because they get a common type.
-func expandIn(in *ast.In) ast.Expr {
-	if len(in.List) < 2 || copyOfLiteral(in.X) == nil {
-		return in
-	}
-	op := "="
-	if in.Not {
-		op = "<>"
-	}
-	var constants, each, all []ast.Expr
-	for _, item := range in.List {
-		hasColumn := false
-		ast.EachNode(item, func(n any) {
-			_, ok := n.(*ast.ColumnRef)
-			hasColumn = hasColumn || ok
-		})
-		test := compareLiteral(in.X, op, item, in.Pos)
-		all = append(all, test)
-		if hasColumn {
-			each = append(each, test)
-		} else {
-			constants = append(constants, item)
-		}
-	}
-	if each == nil {
-		return in
-	}
-	if len(constants) > 1 {
-		in.List, all = constants, append([]ast.Expr{in}, each...)
-	}
-	if in.Not {
-		return &ast.And{Pos: in.Pos, Args: all}
-	}
-	return &ast.Or{Pos: in.Pos, Args: all}
 }
