@@ -372,6 +372,15 @@ func CommonTypeOf(context string, ts ...*types.T) (*types.T, error) {
 	return best, nil
 }
 
+// ListType returns the common type of the operands of IN. It returns nil unless all of them convert to it implicitly, and it has an array type.
+func ListType(s *types.Settings, ts []*types.T) *types.T {
+	t, _ := CommonTypeOf("", ts...) // there are no errors without a context
+	if t == nil || t.IsArray() || types.ArrayOf(t) == nil || slices.ContainsFunc(ts, func(from *types.T) bool { return !canCoerce(s, from, t, types.CastImplicit) }) {
+		return nil
+	}
+	return t.WithTypmod(-1)
+}
+
 // CoerceAll converts all expressions to t with implicit casts.
 func CoerceAll(s *types.Settings, context string, exprs []Expr, t *types.T) ([]Expr, error) {
 	out := make([]Expr, len(exprs))

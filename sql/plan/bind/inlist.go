@@ -1,82 +1,117 @@
 package bind
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
-// splitInList divides the items of x IN (list) into parts that are compared separately, and returns their positions.
-//
-// The types decide the result. For a column r of type real, r IN (0.1, 0.5) compares reals, but r IN (0.1, n) compares r with 0.1 in
-// double precision. As in PostgreSQL, the items without columns of the query get a common type with x, if there are several. They are the first
-// part, and splitInList may convert them in list. Each other item is a part of its own.
-func splitInList(l *level, s *types.Settings, x expr.Expr, list []expr.Expr) ([][]int, error) {
-	all := make([]int, len(list))
-	for i := range all {
-		all[i] = i
-	}
-	if len(list) < 2 || x.Type().Family == types.FamRecord {
-		return [][]int{all}, nil
-	}
-	var shared []int
-	var others [][]int
-	ts, varies := []*types.T{x.Type()}, false
-	for i, item := range list {
-		if independent := expr.IsRowIndependent(item); independent || !l.readsOwnColumns(item) {
-			shared, ts, varies = append(shared, i), append(ts, item.Type()), varies || !independent
-		} else {
-			others = append(others, all[i:i+1])
-		}
-	}
-	t, mismatch := expr.CommonTypeOf("", ts...)
-	if len(shared) < 2 || mismatch != nil || t == nil {
-		return slices.Collect(slices.Chunk(all, 1)), nil
-	}
-	// In other cases, the comparison of the part finds the common type itself.
-	_, isConst := x.(*expr.Const)
-	isLiteral := isConst && x.Type().OID == types.OIDUnknown
-	widens := t.OID == types.OIDFloat4 && x.Type().OID != types.OIDUnknown && x.Type().Basic().OID != types.OIDFloat4
-	if (varies || isLiteral || widens) && !t.IsArray() && types.ArrayOf(t) != nil {
-		targets := []*types.T{t.WithTypmod(-1)}
-		if widens { // the operator compares other numbers with a real in double precision
-			targets = append(targets, types.Float8)
-		}
-		for _, to := range targets {
-			for _, i := range shared {
-				item, ok, err := expr.Coerce(s, list[i], to, types.CastImplicit)
-				if err != nil {
-					return nil, err
-				} else if ok {
-					list[i] = item
-				}
-			}
-		}
-	}
-	return append([][]int{shared}, others...), nil
+// The types of x IN (list) decide its result. For a column r of type real, r IN (0.1, 0.5) compares reals, but r IN (0.1, n) compares r with
+// 0.1 in double precision. As in PostgreSQL, the items without columns of the query get a common type with x, if there are several.
+// Each other item is compared with x on its own.
+
+// inList is the list of x IN (...).
+type inList struct {
+	x     expr.Expr
+	items []expr.Expr
+	// shared has the positions of the items that have the common type t. It is nil if there is no such type.
+	shared []int
+	t      *types.T
 }
 
-// readsOwnColumns reports whether e reads a column that does not come from an enclosing query.
-func (l *level) readsOwnColumns(e expr.Expr) bool {
-	isOuter := func(id plan.ColID) bool {
-		for up := l.parent; up != nil; up = up.parent {
-			for _, it := range up.items {
-				if slices.ContainsFunc(it.cols, func(c nsCol) bool { return c.id == id }) {
-					return true
-				}
-			}
+// newInList finds the common type. isOwn reports whether a column belongs to the query that contains the list.
+func newInList(s *types.Settings, x expr.Expr, items []expr.Expr, isOwn func(plan.ColID) bool) inList {
+	readsOwn := func(e expr.Expr) bool {
+		switch e := e.(type) {
+		case *expr.ColumnRef:
+			return isOwn(plan.ColID(e.Ordinal))
+		case *expr.Subquery:
+			return e.Correlated && slices.ContainsFunc(slices.Collect(maps.Keys(plan.FreeColumns(e.Plan.(*plan.Subplan).Root))), isOwn)
 		}
 		return false
 	}
-	return plan.Contains(e, func(e expr.Expr) bool {
-		switch e := e.(type) {
-		case *expr.ColumnRef:
-			return !isOuter(plan.ColID(e.Ordinal))
-		case *expr.Subquery:
-			return e.Correlated
+	l, ts := inList{x: x, items: items}, []*types.T{x.Type()}
+	for i, item := range items {
+		if !plan.Contains(item, readsOwn) {
+			l.shared, ts = append(l.shared, i), append(ts, item.Type())
 		}
+	}
+	if len(l.shared) > 1 && x.Type().Family != types.FamRecord {
+		l.t = expr.ListType(s, ts)
+	}
+	if l.t == nil {
+		l.shared = nil
+	}
+	return l
+}
+
+// convert gives the shared items their common type. It leaves them alone if this changes no result, so that the test still matches the
+// predicates of indexes.
+func (l inList) convert(s *types.Settings) error {
+	isInteger := func(t *types.T) bool {
+		return t.OID == types.OIDInt2 || t.OID == types.OIDInt4 || t.OID == types.OIDInt8
+	}
+	from := l.x.Type().Basic()
+	matters := func(i int) bool {
+		t := l.items[i].Type().Basic()
+		return t.OID != from.OID && t.OID != types.OIDUnknown && !(isInteger(t) && isInteger(from))
+	}
+	if !slices.ContainsFunc(l.shared, matters) {
+		return nil
+	}
+	targets := []*types.T{l.t}
+	if l.t.OID == types.OIDFloat4 && from.OID != types.OIDFloat4 && from.OID != types.OIDUnknown {
+		targets = append(targets, types.Float8) // the operator compares other numbers with a real in double precision
+	}
+	for _, to := range targets {
+		for _, i := range l.shared {
+			item, ok, err := expr.Coerce(s, l.items[i], to, types.CastImplicit)
+			if err != nil {
+				return err
+			} else if ok {
+				l.items[i] = item
+			}
+		}
+	}
+	return nil
+}
+
+// parts returns the positions of the items that are bound together. If x is a literal, each part may give it another type.
+func (l inList) parts() [][]int {
+	var all []int
+	var parts [][]int
+	if l.shared != nil {
+		parts = append(parts, l.shared)
+	}
+	isLiteral := l.x.Type().OID == types.OIDUnknown && !plan.Is[*expr.Param](l.x)
+	for i := range l.items {
+		all = append(all, i)
+		if _, isShared := slices.BinarySearch(l.shared, i); isLiteral && !isShared {
+			parts = append(parts, []int{i})
+		}
+	}
+	if !isLiteral {
+		return [][]int{all}
+	}
+	return parts
+}
+
+// owns reports whether a column belongs to this query, and not to an enclosing one. The VALUE of a domain counts as a parameter.
+func (l *level) owns(md *plan.Metadata, id plan.ColID) bool {
+	if c := &md.Columns[id]; c.Rel == nil && c.Name == DomainValue && l.clause == inCheck ||
+		c.Rel != nil && c.Rel.Table != nil && c.Rel.Table.Name == catalog.ValueRowName {
 		return false
-	})
+	}
+	for up := l.parent; up != nil; up = up.parent {
+		for _, it := range up.items {
+			if slices.ContainsFunc(it.cols, func(c nsCol) bool { return c.id == id }) {
+				return false
+			}
+		}
+	}
+	return true
 }

@@ -69,12 +69,13 @@ func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 		}
 	}
 	registry := b.implied(&e.Implied)
-	parts, err := splitInList(b.level, b.s, x, list)
-	if err != nil {
+	typed := newInList(b.s, x, list, func(id plan.ColID) bool { return b.level.owns(b.md, id) })
+	if err := typed.convert(b.s); err != nil {
 		return nil, at(err, e.Pos)
 	}
+	b.pc.Notes.NoteSharedItems(e, typed.shared)
 	var tests []expr.Expr
-	for _, part := range parts {
+	for _, part := range typed.parts() {
 		items := lists.Map(part, func(i int) expr.Expr { return list[i] })
 		test, err := b.inArray(registry, x, items, e.Not)
 		if test == nil && err == nil {

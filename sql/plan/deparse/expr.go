@@ -531,6 +531,9 @@ func (p *printer) compared(op ast.Operator, e ast.Expr) operand {
 	if t := p.typeOf(e); operandFor(op, t) != t {
 		return operand{e, types.Text, true}
 	}
+	if c, ok := p.notes.Exprs[e].(*expr.Const); ok && c.Converted != nil { // a literal that has become a citext, for example
+		return operand{e, c.Converted.T, true}
+	}
 	return operand{e: e, implicit: true}
 }
 
@@ -668,12 +671,10 @@ type inList struct {
 
 func (p *printer) inParts(e *ast.In) inList {
 	var in inList
-	var shared []int
-	if parts := p.notes.Lists[e]; len(parts) > 0 && p.typeOf(e.X).Family != types.FamRecord {
-		shared = parts[0].Items
-	}
+	shared, noted := p.notes.SharedItems[e]
+	noted = noted && p.typeOf(e.X).Family != types.FamRecord
 	for i, x := range e.List {
-		if _, isShared := slices.BinarySearch(shared, i); isShared && len(shared) > 1 || p.constantInRow(x) {
+		if _, isShared := slices.BinarySearch(shared, i); isShared || !noted && p.constantInRow(x) {
 			in.array = append(in.array, x)
 		} else {
 			in.each = append(in.each, x)

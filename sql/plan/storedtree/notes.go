@@ -31,8 +31,9 @@ type Notes struct {
 	Merged map[*ast.Join][]ast.Name
 	// meanings has the call that (x).f stands for, and the field or cast that f(x) stands for.
 	meanings map[ast.Expr]ast.Expr
-	// Lists has the parts of each list of IN that are compared separately.
-	Lists map[*ast.In][]ListPart
+	// SharedItems has the positions of the items of IN that have a common type. lists has the parts that are bound separately.
+	SharedItems map[*ast.In][]int
+	lists       map[*ast.In][]listPart
 	// names has the name of each result column without an alias.
 	names map[*ast.Target]string
 	// Fields has the type of the parameter whose fields a star stands for.
@@ -78,7 +79,7 @@ func NewNotes() *Notes {
 		Results: map[*ast.FuncTableItem]ast.Source{}, Widths: map[*ast.TableRef]int{},
 		Merged: map[*ast.Join][]ast.Name{}, Items: map[ast.TableExpr]*NotedItem{}, casts: map[expr.Expr]*ast.Cast{},
 		Operators: map[ast.OID]*expr.Operator{}, Versions: map[*ast.Target][]*ast.RowVersion{}, names: map[*ast.Target]string{},
-		Lists: map[*ast.In][]ListPart{},
+		SharedItems: map[*ast.In][]int{}, lists: map[*ast.In][]listPart{},
 	}
 }
 
@@ -102,6 +103,13 @@ func (n *Notes) NoteRow(e ast.Expr, item string, from ast.TableExpr) {
 func (n *Notes) NoteName(t *ast.Target, name string) {
 	if n != nil {
 		n.names[t] = name
+	}
+}
+
+// NoteSharedItems records the items of IN that have a common type.
+func (n *Notes) NoteSharedItems(e *ast.In, items []int) {
+	if n != nil {
+		n.SharedItems[e] = items
 	}
 }
 

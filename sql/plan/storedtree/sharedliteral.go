@@ -13,9 +13,9 @@ import (
 // A stored tree has one constant for each literal. But in '0.1' IN (r, n), the literal is a real for one comparison and a numeric for the
 // other. This file gives each comparison its own constant, or refuses the expression.
 
-// ListPart has the positions of some items in the list of IN.
-type ListPart struct {
-	Items []int
+// listPart has the positions of some items in the list of IN.
+type listPart struct {
+	items []int
 	// literal is the left operand as this part has converted it, if it is a literal.
 	literal *expr.Const
 }
@@ -25,13 +25,13 @@ func (n *Notes) NoteListPart(e *ast.In, items []int) {
 	if n == nil {
 		return
 	}
-	part := ListPart{Items: items}
+	part := listPart{items: items}
 	if c, ok := n.Exprs[withoutCollate(e.X)].(*expr.Const); ok && c.Converted != nil {
 		part.literal = &expr.Const{T: c.T, Value: c.Value, Converted: new(*c.Converted)}
 	}
 	// The binder may bind an expression again, for example in GROUP BY.
-	earlier := slices.DeleteFunc(n.Lists[e], func(p ListPart) bool { return p.Items[0] == items[0] })
-	n.Lists[e] = append(earlier, part)
+	earlier := slices.DeleteFunc(n.lists[e], func(p listPart) bool { return p.items[0] == items[0] })
+	n.lists[e] = append(earlier, part)
 }
 
 func withoutCollate(e ast.Expr) ast.Expr {
@@ -44,14 +44,14 @@ func withoutCollate(e ast.Expr) ast.Expr {
 // separateComparisons replaces 'x' IN (a, b) by 'x' IN (a) OR 'x' IN (b), if the parts of the list convert the literal to different types.
 func (r resolver) separateComparisons(e ast.Expr) ast.Expr {
 	in, _ := e.(*ast.In)
-	parts := r.Lists[in]
+	parts := r.lists[in]
 	if len(parts) < 2 || parts[0].literal == nil ||
-		!slices.ContainsFunc(parts, func(p ListPart) bool { return p.literal.Converted.T.OID != parts[0].literal.Converted.T.OID }) {
+		!slices.ContainsFunc(parts, func(p listPart) bool { return p.literal.Converted.T.OID != parts[0].literal.Converted.T.OID }) {
 		return e
 	}
-	tests := lists.Map(parts, func(p ListPart) ast.Expr {
+	tests := lists.Map(parts, func(p listPart) ast.Expr {
 		test := *in
-		test.X, test.List = r.copyOperand(in.X, p.literal), lists.Map(p.Items, func(i int) ast.Expr { return in.List[i] })
+		test.X, test.List = r.copyOperand(in.X, p.literal), lists.Map(p.items, func(i int) ast.Expr { return in.List[i] })
 		return &test
 	})
 	if in.Not {

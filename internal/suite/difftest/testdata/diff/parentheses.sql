@@ -82,7 +82,7 @@ reset datestyle;
 -- @each test = r in (0.1) | r not in (0.1) | 'a'::char(3) in ('a '::text) | 'a '::varchar in ('a'::char(3)) | r in (0.1, n, 0.5) | r not in (0.1, n, 0.5) | i in ('1.5', n, 2.5) | d in ('2020-01-01 10:00', ts, timestamp '2021-01-01')
 select {test} from mixed;
 
--- @each test = r in (0.1, (select 0.3)) | r in (0.1, random()::numeric + 2) | (select r in (n - 4.9, n)) | '01' in ('1', (select max(i) from mixed)) | n - 4.9 not in ('0.1'::real, '0.1'::real) | '1.5' in (1, 2.5)
+-- @each test = r in (0.1, (select 0.3)) | r in (0.1, random()::numeric + 2) | (select r in (n - 4.9, n)) | '01' in ('1', (select max(i) from mixed)) | n - 4.9 not in ('0.1'::real, '0.1'::real) | '1.5' in (1, 2.5) | (select r in (0.1, (select n))) | array[i] in (array[7], (select array[2])) | array[i] in ('{7}', '{2}') | '7 ' in (select s::char(3))
 do $$ begin
   create view tested as select {test} as result from mixed;
   execute 'create view tested_again as ' || pg_get_viewdef('tested');
@@ -92,6 +92,14 @@ end $$;
 do $$ declare d date = '2020-01-01'; ts timestamp = '2021-01-01'; i int = 7; begin
   raise notice '% % %', '2020-01-01 10:00' in (d, ts), '01' in ('1', '2', i), '2020-1-2' in (d, '2020-01-02');
 end $$;
+
+create domain unequal as int check ('01' not in ('1', value));
+select 5::unequal;
+create domain tenth as numeric check (0.1::real in (0.1, value));
+select 5::tenth;
+create unique index on mixed (s) where i not in (1, length(s));
+insert into mixed (s, i) values ('7', 7) on conflict (s) where i <> 1 and i <> length(s) do nothing;
+select i in (1, length(s)) from mixed group by i = 1 or i = length(s);
 
 -- The definition of a view keeps the modifier of an array's type.
 create view rounded as select array[n / 3]::numeric(2, 1)[] as a, array[['abcd']]::varchar(2)[] as b from mixed;
