@@ -7,6 +7,7 @@ import (
 	"github.com/spanlite/spanlite/sql/catalog"
 	"github.com/spanlite/spanlite/sql/expr"
 	"github.com/spanlite/spanlite/sql/plan"
+	"github.com/spanlite/spanlite/sql/syntax/ast"
 	"github.com/spanlite/spanlite/sql/types"
 )
 
@@ -23,8 +24,8 @@ type inList struct {
 	t      *types.T
 }
 
-// newInList finds the common type. isOwn reports whether a column belongs to the query that contains the list.
-func newInList(s *types.Settings, x expr.Expr, items []expr.Expr, isOwn func(plan.ColID) bool) inList {
+// newInList finds the common type. written has the syntax of the items. isOwn reports whether a column belongs to the query that contains the list.
+func newInList(s *types.Settings, x expr.Expr, items []expr.Expr, written []ast.Expr, isOwn func(plan.ColID) bool) inList {
 	readsOwn := func(e expr.Expr) bool {
 		switch e := e.(type) {
 		case *expr.ColumnRef:
@@ -36,7 +37,7 @@ func newInList(s *types.Settings, x expr.Expr, items []expr.Expr, isOwn func(pla
 	}
 	l, ts := inList{x: x, items: items}, []*types.T{x.Type()}
 	for i, item := range items {
-		if !plan.Contains(item, readsOwn) {
+		if !plan.Contains(item, readsOwn) || !namesColumn(written[i]) { // the result of count(*) is a column only to the binder
 			l.shared, ts = append(l.shared, i), append(ts, item.Type())
 		}
 	}
@@ -49,6 +50,18 @@ func newInList(s *types.Settings, x expr.Expr, items []expr.Expr, isOwn func(pla
 	return l
 }
 
+func namesColumn(e ast.Expr) (found bool) {
+	ast.EachNode(&ast.Target{Expr: e}, func(node any) {
+		switch n := node.(type) {
+		case *ast.ColumnRef, *ast.RowColumn:
+			found = true
+		case *ast.Star:
+			found = found || len(n.Parts) > 0
+		}
+	})
+	return found
+}
+
 // convert gives the shared items their common type. It leaves them alone if this changes no result, so that the test still matches the
 // predicates of indexes.
 func (l inList) convert(s *types.Settings) error {
@@ -58,14 +71,20 @@ func (l inList) convert(s *types.Settings) error {
 	from := l.x.Type().Basic()
 	matters := func(i int) bool {
 		t := l.items[i].Type().Basic()
-		return t.OID != from.OID && t.OID != types.OIDUnknown && !(isInteger(t) && isInteger(from))
+		if t.OID == types.OIDUnknown {
+			return l.t.Basic().OID != from.OID
+		}
+		return t.OID != from.OID && !(isInteger(t) && isInteger(from))
 	}
 	if !slices.ContainsFunc(l.shared, matters) {
 		return nil
 	}
-	targets := []*types.T{l.t}
-	if l.t.OID == types.OIDFloat4 && from.OID != types.OIDFloat4 && from.OID != types.OIDUnknown {
+	targets, typed := []*types.T{l.t}, from.OID != types.OIDUnknown
+	switch {
+	case typed && l.t.OID == types.OIDFloat4 && from.OID != types.OIDFloat4:
 		targets = append(targets, types.Float8) // the operator compares other numbers with a real in double precision
+	case typed && !slices.ContainsFunc(l.items, func(e expr.Expr) bool { return !expr.IsRowIndependent(e) }):
+		return nil // such a list becomes one test, which converts its items itself
 	}
 	for _, to := range targets {
 		for _, i := range l.shared {

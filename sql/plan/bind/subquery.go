@@ -69,7 +69,7 @@ func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 		}
 	}
 	registry := b.implied(&e.Implied)
-	typed := newInList(b.s, x, list, func(id plan.ColID) bool { return b.level.owns(b.md, id) })
+	typed := newInList(b.s, x, list, e.List, func(id plan.ColID) bool { return b.level.owns(b.md, id) })
 	if err := typed.convert(b.s); err != nil {
 		return nil, at(err, e.Pos)
 	}

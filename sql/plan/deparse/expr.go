@@ -341,7 +341,7 @@ func (p *printer) rowConstructor(e *ast.Row) {
 	}
 	p.w("ROW(")
 	p.list(len(e.Elems), func(i int) {
-		o := operand{e: e.Elems[i], implicit: true}
+		o := asBound(p.notes, e.Elems[i])
 		if fields != nil {
 			o.to = fields[i].Type.WithTypmod(-1)
 		}
@@ -531,7 +531,12 @@ func (p *printer) compared(op ast.Operator, e ast.Expr) operand {
 	if t := p.typeOf(e); operandFor(op, t) != t {
 		return operand{e, types.Text, true}
 	}
-	if c, ok := p.notes.Exprs[e].(*expr.Const); ok && c.Converted != nil { // a literal that has become a citext, for example
+	return asBound(p.notes, e)
+}
+
+// asBound returns e as an operand without a conversion. A literal keeps the type that the binder has given it, such as citext.
+func asBound(notes *storedtree.Notes, e ast.Expr) operand {
+	if c, ok := notes.Exprs[e].(*expr.Const); ok && c.Converted != nil {
 		return operand{e, c.Converted.T, true}
 	}
 	return operand{e: e, implicit: true}

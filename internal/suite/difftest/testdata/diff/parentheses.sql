@@ -82,7 +82,7 @@ reset datestyle;
 -- @each test = r in (0.1) | r not in (0.1) | 'a'::char(3) in ('a '::text) | 'a '::varchar in ('a'::char(3)) | r in (0.1, n, 0.5) | r not in (0.1, n, 0.5) | i in ('1.5', n, 2.5) | d in ('2020-01-01 10:00', ts, timestamp '2021-01-01')
 select {test} from mixed;
 
--- @each test = r in (0.1, (select 0.3)) | r in (0.1, random()::numeric + 2) | (select r in (n - 4.9, n)) | '01' in ('1', (select max(i) from mixed)) | n - 4.9 not in ('0.1'::real, '0.1'::real) | '1.5' in (1, 2.5) | (select r in (0.1, (select n))) | array[i] in (array[7], (select array[2])) | array[i] in ('{7}', '{2}') | '7 ' in (select s::char(3))
+-- @each test = r in (0.1, (select 0.3)) | r in (0.1, random()::numeric + 2) | (select r in (n - 4.9, n)) | '01' in ('1', (select max(i) from mixed)) | n - 4.9 not in ('0.1'::real, '0.1'::real) | '1.5' in (1, 2.5) | (select r in (0.1, (select n))) | array[i] in (array[7], (select array[2])) | array[i] in ('{7}', '{2}') | '7 ' in (select s::char(3)) | ('7 ', 1) in (select s::char(3), 1) | ('7 ', 1) = (select s::char(3), 1) | r in (0.1, count(*) over ()) | i::int2 in ('100000', 1, i)
 do $$ begin
   create view tested as select {test} as result from mixed;
   execute 'create view tested_again as ' || pg_get_viewdef('tested');
@@ -99,6 +99,8 @@ create domain tenth as numeric check (0.1::real in (0.1, value));
 select 5::tenth;
 create unique index on mixed (s) where i not in (1, length(s));
 insert into mixed (s, i) values ('7', 7) on conflict (s) where i <> 1 and i <> length(s) do nothing;
+create unique index on mixed (d) where n in (5, 6);
+insert into mixed (d, n) values ('2020-01-01', 5) on conflict (d) where n = 5 do nothing;
 select i in (1, length(s)) from mixed group by i = 1 or i = length(s);
 
 -- The definition of a view keeps the modifier of an array's type.
