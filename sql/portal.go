@@ -475,6 +475,8 @@ func (s *Session) Execute(name []byte, rowsMax int64) error {
 	if err != nil {
 		return s.failed(err, "")
 	}
+	s.state.Ctx.BeginMessage()
+	defer s.state.Ctx.EndMessage()
 	s.recorder.BeginActivity(p.text)
 	defer s.endActivity()
 	s.beginMessage(observe.StepExecute, p.text)

@@ -307,6 +307,8 @@ func (s *Session) Query(text string) error {
 	if err != nil {
 		return err
 	}
+	s.state.Ctx.BeginMessage()
+	defer s.state.Ctx.EndMessage()
 	s.recorder.BeginActivity(text)
 	defer s.endActivity()
 	if s.recorder.TraceMessage("QUERY", text) {

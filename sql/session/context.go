@@ -49,6 +49,8 @@ type Context struct {
 	stopTimer func() bool
 	// timeoutErr is the cause of the cancellation at the deadline.
 	timeoutErr error
+	// inMessage is true between BeginMessage and EndMessage. early means that a cancel request has arrived meanwhile, while no statement ran.
+	inMessage, early bool
 	// generation lets a timer detect that its statement has already ended.
 	generation uint64
 
@@ -90,6 +92,22 @@ func (c *Context) Begin(timeout time.Duration, timeoutErr error) {
 	if c.parent.Err() != nil {
 		c.cancelLocked(ErrSessionClosed)
 	}
+	if c.early {
+		c.cancelLocked(ErrCancelRequest)
+	}
+}
+
+// BeginMessage makes a cancel request count even before and between the statements of a message, until EndMessage is called. The client
+// already waits then, for example while the session plans a shared statement. The request cancels the next statement of the message.
+func (c *Context) BeginMessage() { c.setInMessage(true) }
+
+// EndMessage undoes BeginMessage, and forgets a request that has found no statement.
+func (c *Context) EndMessage() { c.setInMessage(false) }
+
+func (c *Context) setInMessage(in bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.inMessage, c.early = in, false
 }
 
 // Finish ends the statement. Later cancel requests have no effect on it.
@@ -124,10 +142,11 @@ func (c *Context) Running() bool {
 	return c.running
 }
 
-// Cancel cancels the running statement, if there is one.
+// Cancel cancels the running statement, if there is one. See also BeginMessage.
 func (c *Context) Cancel(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.early = c.early || c.inMessage && !c.running && cause == ErrCancelRequest
 	c.cancelLocked(cause)
 }
 

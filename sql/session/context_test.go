@@ -58,3 +58,26 @@ func TestDeadlineBeforeTimer(t *testing.T) {
 		}
 	}
 }
+
+// TestCancelBetweenStatements checks that a cancel request is lost only if the session is idle.
+func TestCancelBetweenStatements(t *testing.T) {
+	c := &Context{parent: t.Context()}
+	next := func() error {
+		c.Begin(0, nil)
+		defer c.Finish()
+		return c.Cause()
+	}
+	c.Cancel(ErrCancelRequest)
+	c.BeginMessage()
+	if err := next(); err != nil {
+		t.Fatalf("a request to an idle session has cancelled its next message: %v", err)
+	}
+	c.Cancel(ErrCancelRequest)
+	if err := next(); err != ErrCancelRequest {
+		t.Fatalf("the statement after a request ended with %v", err)
+	}
+	c.EndMessage()
+	if err := next(); err != nil {
+		t.Fatalf("a request has outlived its message: %v", err)
+	}
+}
