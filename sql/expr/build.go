@@ -358,16 +358,25 @@ func (r *Registry) takesLiteral(op string, left *types.T, list []Expr) bool {
 	return o != nil || err != nil // the comparison reports the error
 }
 
+// isPlainLiteral reports whether e is a literal, with or without a cast, that its value describes in full. A collation or the name of a virtual
+// column would be lost in an InList.
+func isPlainLiteral(e Expr) bool {
+	if c, ok := e.(*Cast); ok && c.Collation == 0 && c.Column == nil && !isCollated(c.T) {
+		e = c.Arg
+	}
+	c, ok := e.(*Const)
+	return ok && !isCollated(c.T)
+}
+
+// isCollated reports whether a type has another collation than its built-in one.
+func isCollated(t *types.T) bool {
+	return t.CollationOf() > types.CollationDefault && (t.Basic().OID != types.OIDName || t.CollationOf() != types.CollationC)
+}
+
 // inConstants returns one test for the whole list if all items are literals that can have one common type. Otherwise it returns nil.
 func (r *Registry) inConstants(s *types.Settings, arg Expr, list []Expr, not bool) (Expr, error) {
 	for _, item := range list {
-		switch c := item.(type) {
-		case *Const:
-		case *Cast:
-			if _, ok := c.Arg.(*Const); !ok {
-				return nil, nil
-			}
-		default:
+		if !isPlainLiteral(item) {
 			return nil, nil
 		}
 	}

@@ -26,6 +26,8 @@ type RoutineScope struct {
 	// as the transition table of a trigger.
 	Tables    []string
 	Conflicts NameConflicts
+	// AreRows is set in the WHEN condition of a trigger. The fields of its parameters count as columns.
+	AreRows bool
 	// inlined has the expressions that replace the parameters (inlineTable), or is nil.
 	inlined []expr.Expr
 }
@@ -84,7 +86,8 @@ var SystemRow = func() *types.T {
 
 // TriggerScope returns the scope of the WHEN condition of a trigger, and the types of its parameters. row is the type of the rows.
 func TriggerScope(row *types.T) (*RoutineScope, []*types.T) {
-	return &RoutineScope{Params: TriggerParams, Labels: make([]string, len(TriggerParams))}, []*types.T{row, row, SystemRow, SystemRow}
+	scope := &RoutineScope{Params: TriggerParams, Labels: make([]string, len(TriggerParams)), AreRows: true}
+	return scope, []*types.T{row, row, SystemRow, SystemRow}
 }
 
 // TriggerRow returns the name of the row to which parameter n of a trigger belongs.

@@ -69,18 +69,14 @@ func (b *binder) in_(e *ast.In) (expr.Expr, error) {
 		}
 	}
 	registry := b.implied(&e.Implied)
-	typed := newInList(b.s, x, list, e.List, func(id plan.ColID) bool { return b.level.owns(b.md, id) })
+	typed := newInList(b.s, x, list, e.List, ownColumns{b.level, b.md, b.pc.Routine})
 	if err := typed.convert(b.s); err != nil {
 		return nil, at(err, e.Pos)
 	}
 	b.pc.Notes.NoteSharedItems(e, typed.shared)
 	var tests []expr.Expr
 	for _, part := range typed.parts() {
-		items := lists.Map(part, func(i int) expr.Expr { return list[i] })
-		test, err := b.inArray(registry, x, items, e.Not)
-		if test == nil && err == nil {
-			test, err = registry.NewIn(b.s, x, items, e.Not)
-		}
+		test, err := typed.test(b.s, registry, part, e.Not)
 		if err != nil {
 			return nil, at(err, e.Pos)
 		}
@@ -115,52 +111,6 @@ func (b *binder) inTest(e *ast.In, l, r expr.Expr) (expr.Expr, error) {
 		return &expr.BoolOp{Op: expr.Not, Args: []expr.Expr{test}}, nil
 	}
 	return b.op(b.pc.Registry, "<>", l, r, e.OpPos)
-}
-
-// inArray turns x IN ($1, f(), ...) into a comparison with an array, which an index scan can use. It returns nil for rows and for
-// lists of literals, which NewIn handles.
-func (b *binder) inArray(registry *expr.Registry, x expr.Expr, list []expr.Expr, not bool) (expr.Expr, error) {
-	if len(list) < 2 {
-		return nil, nil
-	}
-	if _, isRow := x.(*expr.RowExpr); isRow {
-		return nil, nil
-	}
-	literal := true
-	all := []expr.Expr{x}
-	for _, it := range list {
-		if _, ok := it.(*expr.Const); !ok {
-			literal = false
-		}
-		if !expr.IsRowIndependent(it) {
-			return nil, nil
-		}
-		if it.Type().IsArray() || it.Type().Family == types.FamRecord {
-			return nil, nil
-		}
-		all = append(all, it)
-	}
-	if literal {
-		return nil, nil
-	}
-	t, err := expr.CommonType("", all)
-	if err != nil || t == nil || t.IsArray() || types.ArrayOf(t) == nil {
-		return nil, nil
-	}
-	elems := make([]expr.Expr, len(list))
-	for i, it := range list {
-		c, ok, err := expr.Coerce(b.s, it, t.WithTypmod(-1), types.CastImplicit)
-		if err != nil || !ok {
-			return nil, err
-		}
-		elems[i] = c
-	}
-	arr := &expr.ArrayExpr{Elems: elems, T: types.ArrayOf(t.WithTypmod(-1))}
-	op := "="
-	if not {
-		op = "<>"
-	}
-	return registry.NewScalarArray(b.s, op, x, arr, not)
 }
 
 // quantified binds op ANY / op ALL.

@@ -690,9 +690,7 @@ func (p *printer) inParts(e *ast.In) inList {
 		for _, x := range in.array {
 			ts = append(ts, p.typeOf(x))
 		}
-		t, err := expr.CommonTypeOf("IN", ts...)
-		if err == nil && types.ArrayOf(t) != nil {
-			in.elem = t.WithTypmod(-1)
+		if in.elem = expr.ListType(p.Plan.Eval.Settings, ts); in.elem != nil {
 			return in
 		}
 	}
