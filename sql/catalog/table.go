@@ -792,6 +792,21 @@ type StoredQuery struct {
 	QueryDeps []Dependency `d:"18"`
 	// Populated means that the materialized view has been refreshed.
 	Populated bool `d:"19"`
+	// Filling is set while a transaction inserts the result of Query. The functions of the query must not read a part of the rows.
+	Filling bool `d:"38"`
+}
+
+// CheckReadable returns error 55000 if t is a materialized view that does not have the result of its query.
+func (t *Table) CheckReadable() error {
+	switch {
+	case t.Filling:
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "materialized view %q cannot be read while its own query runs", t.Name).
+			WithHint("Use REFRESH MATERIALIZED VIEW CONCURRENTLY.")
+	case t.Materialized() && !t.Populated:
+		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "materialized view %q has not been populated", t.Name).
+			WithHint("Use the REFRESH MATERIALIZED VIEW command.")
+	}
+	return nil
 }
 
 // Security has the fields of a Table for row-level security.

@@ -121,9 +121,12 @@ func (x *interpreter) assignment(st *plpgsql.Assign) error {
 		}
 		return x.setElement(v, int64(len(v.value.Array().Elems)), d, element.Type())
 	}
-	d, t, err := x.evaluatePlan(st.Value, p, params)
-	if err != nil {
+	d, t, found, err := x.evaluatePlan(st.Value, p, params)
+	switch {
+	case err != nil:
 		return err
+	case !found && len(st.Target.Path) > 0:
+		return x.clear(&st.Target)
 	}
 	return x.assign(&st.Target, d, t)
 }

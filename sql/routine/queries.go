@@ -177,23 +177,23 @@ func (x *interpreter) evaluate(q *plpgsql.SQL) (types.Datum, *types.T, error) {
 	if err != nil {
 		return types.Null, nil, err
 	}
-	return x.evaluatePlan(q, p, params)
+	d, t, _, err := x.evaluatePlan(q, p, params)
+	return d, t, err
 }
 
-// evaluatePlan is like evaluate, with the results of compile.
-func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum) (types.Datum, *types.T, error) {
+// evaluatePlan is like evaluate, with the results of compile. found is false if the query has returned no row.
+func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum) (d types.Datum, t *types.T, found bool, err error) {
 	result := p.Physical().Result
 	if len(result) != 1 {
-		return types.Null, nil, sqlstate.New(sqlstate.SyntaxError, "query returned %d columns", len(result))
+		return types.Null, nil, false, sqlstate.New(sqlstate.SyntaxError, "query returned %d columns", len(result))
 	}
-	t := result[0].T
+	t = result[0].T
 	if e := simpleExpression(p.Physical()); e != nil {
 		d, err := x.evaluateSimple(p, e, params)
-		return d, t, err
+		return d, t, true, err
 	}
-	d := types.Null
 	rows, err := x.start(p, q.AST, Arguments{Values: params}, func(rows *source) error {
-		d = types.Null // an earlier attempt may have found a row
+		d, found = types.Null, false // an earlier attempt may have found a row
 		row, err := rows.next()
 		if err != nil || row == nil {
 			return err
@@ -202,14 +202,14 @@ func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum)
 		if err == nil && second != nil {
 			err = sqlstate.New(sqlstate.CardinalityViolation, "query returned more than one row")
 		}
-		d = row[0]
+		d, found = row[0], true
 		return err
 	})
 	if err != nil {
-		return types.Null, nil, err
+		return types.Null, nil, false, err
 	}
 	rows.close()
-	return d, t, nil
+	return d, t, found, nil
 }
 
 // evaluateSimple evaluates the simpleExpression of a plan, or a part of it.

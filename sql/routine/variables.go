@@ -309,16 +309,35 @@ func (x *interpreter) convertRecord(r *types.Record, to *types.T) (types.Datum, 
 
 // assign assigns a value to a target: a variable, a field of a record or an element of an array.
 func (x *interpreter) assign(t *plpgsql.Target, d types.Datum, from *types.T) error {
-	v, err := x.variable(t.Variable)
-	if len(t.Path) > 0 && t.Path[0].Field != "" && (err != nil || v.t != nil && v.t.Family != types.FamRecord) {
-		if labelled := x.named([]string{t.Variable, t.Path[0].Field}); labelled != nil {
-			return x.assignPart(labelled, t.Path[1:], d, from)
-		}
-	}
+	v, path, err := x.resolveTarget(t)
 	if err != nil {
 		return err
 	}
-	return x.assignPart(v, t.Path, d, from)
+	return x.assignPart(v, path, d, from)
+}
+
+// clear assigns the result of a query without a row. In PostgreSQL, the query of a[1] := ... computes the whole array. So the variable
+// becomes NULL, or the field of a record variable that contains the target.
+func (x *interpreter) clear(t *plpgsql.Target) error {
+	v, path, err := x.resolveTarget(t)
+	if err != nil {
+		return err
+	}
+	if len(path) == 0 || path[0].Field == "" {
+		return x.assignPart(v, nil, types.Null, types.Unknown)
+	}
+	return x.assignPart(v, path[:1], types.Null, types.Unknown)
+}
+
+// resolveTarget returns the variable of a target, and the path within its value. The first name of the target may be a label.
+func (x *interpreter) resolveTarget(t *plpgsql.Target) (*variable, []plpgsql.Step, error) {
+	v, err := x.variable(t.Variable)
+	if len(t.Path) > 0 && t.Path[0].Field != "" && (err != nil || v.t != nil && v.t.Family != types.FamRecord) {
+		if labelled := x.named([]string{t.Variable, t.Path[0].Field}); labelled != nil {
+			return labelled, t.Path[1:], nil
+		}
+	}
+	return v, t.Path, err
 }
 
 func (x *interpreter) assignPart(v *variable, path []plpgsql.Step, d types.Datum, from *types.T) error {
@@ -440,7 +459,7 @@ func (x *interpreter) replacedUnchecked(v *variable, t *types.T, old types.Datum
 
 // scope returns the variables for the binder.
 func (x *interpreter) scope() *bind.RoutineScope {
-	sc := &bind.RoutineScope{Conflicts: bind.ConflictsFail}
+	sc := &bind.RoutineScope{Conflicts: bind.ConflictsFail, AreRows: x.function == &whenClause}
 	switch {
 	case x.ColumnsFirst:
 		sc.Conflicts = bind.ColumnsFirst

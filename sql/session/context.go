@@ -142,7 +142,7 @@ func (c *Context) Running() bool {
 	return c.running
 }
 
-// Cancel cancels the running statement, if there is one. See also BeginMessage.
+// Cancel cancels the running statement. Within a message, it otherwise cancels the next one. See BeginMessage.
 func (c *Context) Cancel(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -52,6 +52,9 @@ func TestReadDuringRefresh(t *testing.T) {
 	require.Equal(t, "55000", sqlclient.Code(c.Exec(ctx, "REFRESH MATERIALIZED VIEW m")))
 	c.Must(ctx, "REFRESH MATERIALIZED VIEW CONCURRENTLY m")
 	require.Equal(t, "[6]", c.Line("SELECT DISTINCT f FROM m"))
+	define("RETURN (SELECT count(*) FROM pg_matviews WHERE matviewname = ''m'' AND ispopulated)")
+	c.Must(ctx, "REFRESH MATERIALIZED VIEW m")
+	require.Equal(t, "[1]", c.Line("SELECT DISTINCT f FROM m"))
 	define("INSERT INTO public.m VALUES (99); RETURN 0")
 	require.Equal(t, "42809", sqlclient.Code(c.Exec(ctx, "REFRESH MATERIALIZED VIEW m")))
 }

@@ -127,9 +127,8 @@ func (b *binder) tableRef(te *ast.TableRef) (plan.Node, []*nsItem, error) {
 		if t.ID == b.pc.Refresh && !te.Only {
 			return b.viewRef(t.AsView(), te, access)
 		}
-		if !t.Populated && !b.storing() { // a query that is only stored may read it
-			return nil, nil, sqlstate.New(sqlstate.ObjectNotInPrereqState, "materialized view %q has not been populated", t.Name).
-				WithHint("Use the REFRESH MATERIALIZED VIEW command.")
+		if err := t.CheckReadable(); err != nil && !b.storing() { // a query that is only stored may read it
+			return nil, nil, err
 		}
 	}
 	r, it := b.newRelation(rel, te)
@@ -413,7 +412,7 @@ func (b *binder) funcTable(te *ast.FuncTable, preceding []*nsItem) (plan.Node, [
 		it.cols = append(it.cols, nsCol{name: "ordinality", id: fs.Ordinality})
 		it.scalar = false
 	}
-	it.name = ItemName(te)
+	it.name = itemName(te, b.level.subqueryNames)
 	if te.Alias.Name != "" && len(te.Funcs) == 1 && len(fs.Funcs) == 1 && len(fs.Funcs[0].Cols) == 1 && isScalarFunc(fs.Funcs[0]) {
 		it.cols[0].name, it.cols[0].present = te.Alias.Name, ""
 	}

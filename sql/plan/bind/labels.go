@@ -13,7 +13,10 @@ import (
 // whatever has been renamed, added or dropped since.
 
 // ItemName returns the name by which a query refers to a FROM item. It is empty for a join without an alias.
-func ItemName(te ast.TableExpr) string {
+func ItemName(te ast.TableExpr) string { return itemName(te, nil) }
+
+// itemName is like ItemName. subqueries has the column names of the scalar subqueries that are already bound.
+func itemName(te ast.TableExpr, subqueries map[*ast.Subquery]string) string {
 	switch te := te.(type) {
 	case *ast.TableRef:
 		return te.ItemName()
@@ -25,7 +28,7 @@ func ItemName(te ast.TableExpr) string {
 		if f := te.Funcs[0]; f.Source != nil {
 			return cmp.Or(te.Alias.Name, f.Source.Label.Name)
 		}
-		return cmp.Or(te.Alias.Name, ast.OutputName(te.Funcs[0].Func))
+		return cmp.Or(te.Alias.Name, ast.BoundOutputName(te.Funcs[0].Func, subqueries))
 	}
 	return ""
 }

@@ -68,7 +68,7 @@ func (b *binder) noteItem(te ast.TableExpr, it *nsItem) {
 // noteResult records the columns of a function in FROM.
 func (b *binder) noteResult(f *ast.FuncTableItem, cols []nsCol) {
 	if b.storing() {
-		var s ast.Source
+		s := ast.Source{Label: ast.ObjectName{Name: ast.BoundOutputName(f.Func, b.level.subqueryNames)}}
 		for _, c := range cols {
 			s.OID, s.Columns = ast.OID(c.rowType), append(s.Columns, ast.Label{Num: c.num, Name: c.name})
 		}

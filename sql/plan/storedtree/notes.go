@@ -38,7 +38,7 @@ type Notes struct {
 	names map[*ast.Target]string
 	// Fields has the type of the parameter whose fields a star stands for.
 	Fields map[*ast.Star]*types.T
-	// Results has the columns of each function in FROM.
+	// Results has the name and the columns of each function in FROM.
 	Results map[*ast.FuncTableItem]ast.Source
 	// Widths has the number of columns that a query provides for the target of an INSERT.
 	Widths map[*ast.TableRef]int

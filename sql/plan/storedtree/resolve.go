@@ -215,8 +215,8 @@ func (r resolver) identify(node any) {
 }
 
 func (r resolver) identifyResult(f *ast.FuncTableItem) {
-	f.Source = &ast.Source{Label: ast.ObjectName{Name: ast.OutputName(f.Func)}}
-	f.Source.OID, f.Source.Columns = r.Results[f].OID, r.Results[f].Columns
+	f.Source = new(r.Results[f])
+	f.Source.Label.Name = cmp.Or(f.Source.Label.Name, ast.OutputName(f.Func)) // the binder skips some parts, such as unused windows
 }
 
 func (r resolver) identifyColumn(ref *ast.ColumnRef) {

@@ -43,7 +43,7 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	}
 	t.Reloads++
 	x.Session.Emptied(t.ID)
-	t.Populated = false
+	t.Populated, t.Filling = !stmt.NoData, !stmt.NoData
 	t.Freeze(x.Catalog.Txn())
 	if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 		return err
@@ -51,8 +51,7 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	return fillMaterialized(x, t)
 }
 
-// fillMaterialized inserts the result of the query. It marks the view as populated only afterwards, so that a function of the query cannot
-// read a part of its rows.
+// fillMaterialized inserts the result of the query, and then clears Filling.
 func fillMaterialized(x *change.Txn, t *catalog.Table) error {
 	name := ast.ObjectName{Schema: x.Catalog.SchemaName(t.Schema), Name: t.Name}
 	all := &ast.SelectCore{Targets: []*ast.Target{{Expr: &ast.Star{}}}, From: []ast.TableExpr{&ast.TableRef{Name: name}}}
@@ -63,7 +62,7 @@ func fillMaterialized(x *change.Txn, t *catalog.Table) error {
 	if err != nil {
 		return err
 	}
-	t.Populated = true
+	t.Filling = false
 	return x.Catalog.Put(x.Ctx, t)
 }
 
@@ -103,7 +102,7 @@ func refreshConcurrently(x *change.Txn, stmt *ast.RefreshMaterializedView, id ca
 			!slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 })
 	})
 	switch {
-	case !t.Populated:
+	case !t.Populated || t.Filling:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "CONCURRENTLY cannot be used when the materialized view is not populated")
 	case stmt.NoData:
 		return sqlstate.New(sqlstate.SyntaxError, "CONCURRENTLY and WITH NO DATA options cannot be used together")

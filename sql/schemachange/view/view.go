@@ -323,7 +323,7 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 		return err
 	}
 	if stmt.Materialized {
-		t.Query, t.QueryDeps = bound.text, bound.deps
+		t.StoredQuery = catalog.StoredQuery{Query: bound.text, QueryDeps: bound.deps, Populated: !stmt.NoData, Filling: !stmt.NoData}
 		t.Freeze(x.Catalog.Txn())
 		if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
 			return err

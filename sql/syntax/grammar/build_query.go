@@ -237,7 +237,7 @@ func (p *Parser) buildTargets(fields []*gast.SelectField) []*ast.Target {
 	return targets
 }
 
-// buildTails sets ORDER BY and the clauses in its carrier, such as LIMIT. It returns the carrier's tail, or nil if there is none.
+// buildTails sets ORDER BY, LIMIT and the other final clauses of q. It returns nil if there are none after ORDER BY.
 func (p *Parser) buildTails(q *ast.Select, by *gast.OrderByClause) (t *tail) {
 	if by == nil {
 		return nil

@@ -112,3 +112,17 @@ select (select k from cast((select * from (select 1 k) s) as text)) from (select
 -- A join may nest on the right of FULL JOIN without parentheses.
 -- @each right = t b join u on b.id = u.a - 8 | t b cross join u | t b full join t c join u on true on b.id = c.id + 3
 select count(*), count(a.id), count(b.id) from t a full join {right} on a.id = b.id + 1;
+
+-- A subquery with a star gives its name to a function in FROM.
+create table single (k int);
+insert into single values (1);
+select k.k from cast((select * from single) as int8);
+create view converted as select k.k from cast((select * from single) as int8);
+alter table single rename k to renamed;
+select * from converted;
+
+-- An assignment without a row clears the variable, or the field of a record.
+create type nested as (x int, list int[]);
+-- @each target = a[1] | n.x | n.list[1] | block.a[1] | block.n.x | r.list[2] | many[1].x
+do $$ <<block>> declare a int[] = '{1,2}'; n nested = (1, a); r record = n; many nested[] = array[n];
+begin {target} := 5 where false; raise exception '% % % %', a, n, r, many; end $$;
