@@ -114,6 +114,8 @@ type explainer struct {
 	parts int
 	// runsOn is the entry of Options.RunsOn for the next node that is printed.
 	runsOn string
+	// filter is the filter that is being printed as a property of its input, or nil. The input then shows the rows that pass it.
+	filter *plan.PFilter
 }
 
 // omits counts a node or an expression, and reports whether it exceeds Options.PartsMax.
@@ -140,6 +142,9 @@ func (e *explainer) line(at int, format string, args ...any) {
 
 func (e *explainer) head(n plan.PhysNode, at int, label, title string) {
 	b := n.Phys()
+	if e.filter != nil && e.filter.Input == n {
+		b = e.filter.Phys()
+	}
 	s := title
 	if e.opt.Costs {
 		s += fmt.Sprintf("  (cost=%.2f..%.2f rows=%.0f width=%d)", b.Startup, max(b.Total, b.Startup), b.Rows, b.Width)
@@ -170,8 +175,8 @@ func (e *explainer) head(n plan.PhysNode, at int, label, title string) {
 		e.line(at, "Runs On: %s", e.runsOn)
 		e.runsOn = ""
 	}
-	if e.opt.Verbose && len(b.Cols) > 0 {
-		e.line(at, "Output: %s", lists.Join(b.Cols, ", ", e.column))
+	if cols := n.Phys().Cols; e.opt.Verbose && len(cols) > 0 {
+		e.line(at, "Output: %s", lists.Join(cols, ", ", e.column))
 	}
 }
 
@@ -456,7 +461,10 @@ func (e *explainer) withFilter(n *plan.PFilter, at int, label string) {
 	e.initPlans(n, at, func() {})
 	subs := append([]string(nil), e.lines[first:]...)
 	e.lines = e.lines[:first]
+	outer := e.filter
+	e.filter = n
 	e.node(n.Input, at, label)
+	e.filter = outer
 	// Insert the condition after the node's own properties, before the nodes below.
 	end := first + 1
 	if label != "" {
@@ -465,9 +473,12 @@ func (e *explainer) withFilter(n *plan.PFilter, at int, label string) {
 	for end < len(e.lines) && !isBelow(e.lines[end]) {
 		end++
 	}
-	prop := strings.Repeat(" ", body(at)) + "Filter: " + e.conj(n.Conds, n.Input.Phys().Cols)
-	tail := append(append([]string{prop}, subs...), e.lines[end:]...)
-	e.lines = append(e.lines[:end:end], tail...)
+	below := slices.Clone(e.lines[end:])
+	e.lines = e.lines[:end]
+	for _, p := range e.measured(n, e.conds(nil, "Filter", n.Conds, n.Input.Phys().Cols)) {
+		e.line(at, "%s", p)
+	}
+	e.lines = slices.Concat(e.lines, subs, below)
 }
 
 // isBelow reports whether a line is the first one of a node, subquery or WITH query below the current node.
