@@ -37,7 +37,7 @@ func (s *Session) RequireGateway() error { return s.state.RequireGateway() }
 
 func (s *Session) remoteParts() remote.Session {
 	return remote.Session{
-		State: s.state, Planner: s.planner, Executor: s.executor, Do: s.do,
+		State: s.state, Planner: s.planner, Executor: s.executor, Do: s.do, UnnamedCursors: &s.routines.UnnamedCursors,
 		Notify: func(channel, payload string) error { return s.host.Notify(channel, payload) }, TakeNotifications: s.notifications.Take,
 		CloseCursors: func() bool {
 			open := len(s.portals.named) > 0

@@ -179,7 +179,7 @@ func (a *agent) begin() *txn.Txn {
 	ec.TxnTime, ec.Settings.Now, ec.StmtTime, ec.UUIDTime = req.clock.txn, req.clock.txn, req.clock.statement, req.clock.uuid
 	ec.BackendPID = int32(req.pid)
 	t := s.ContinueTxn(&req.txn, req.uses)
-	s.MayEndTransaction = req.mayEnd
+	s.MayEndTransaction, s.Temp.OnGateway, *a.UnnamedCursors = req.mayEnd, req.hasTempSchema, req.unnamedCursors
 	s.Journal.Resume(req.journal)
 	a.Executor.Writes().Resume(req.deferred, write.Deferred{})
 	a.Executor.NoteDraws(req.draws)
@@ -231,7 +231,7 @@ func (a *agent) fail(t *txn.Txn, err error, cancelled bool) {
 	}
 	a.Executor.ReleaseReserved(ctx)
 	if ends {
-		r.draws = a.Executor.Draws()
+		r.draws, r.cursorsOpened = a.Executor.Draws(), *a.UnnamedCursors-a.req.unnamedCursors
 	} else {
 		a.Executor.UndoDraws(ctx)
 	}
@@ -312,6 +312,7 @@ func (a *agent) run() error {
 	}
 	r := &a.reply
 	r.draws, r.uuidTime, r.changes = a.Executor.Draws(), s.Eval.UUIDTime, s.Txn.Changes
+	r.cursorsOpened = *a.UnnamedCursors - a.req.unnamedCursors
 	r.forwarded = a.req.anyReplica && txn.LeftNode(t)
 	err = a.conclude()
 	if f.isCall() { // its queries have had snapshots of their own, which LeftNode does not know

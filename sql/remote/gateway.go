@@ -331,6 +331,7 @@ func (g *Gateway) describeStatement(req *request, st *Statement) bool {
 		login: login{s.Database, s.LoginUserID}, pid: s.Args.PID, settings: s.Vars.Encoded(),
 		modes: modesOf(s), clock: clock{ec.TxnTime, ec.StmtTime, ec.UUIDTime}, urgent: !ec.Turn.MayPause(s.Txn.HasLocks()),
 		text: st.Text, signature: footprintOf(st.Chosen).signature, analyze: st.Analysis != nil, declared: make([]declaredType, len(st.Declared)),
+		hasTempSchema: s.Catalog().Path.TempSchema != 0, unnamedCursors: *g.UnnamedCursors,
 	}
 	if len(st.Params) != len(st.Chosen.Params) || run.RowSize(st.Params)+int64(len(req.settings)+len(req.text)) > payloadBytesMax {
 		return false
@@ -417,6 +418,7 @@ func (g *Gateway) runStatement(st *Statement, req *request, route *route) (out O
 		ended := out.Done || err != nil
 		if g.note(st, at, &r, ended); ended {
 			g.Executor.NoteDraws(r.draws)
+			*g.UnnamedCursors += r.cursorsOpened
 		}
 		if route.spread && (r.moved || !ended) {
 			g.replicaChoice++

@@ -22,7 +22,7 @@ import (
 const (
 	// version is the version of the request format, and the first byte of each request. A node answers a request of another version with an
 	// empty message.
-	version = 5
+	version = 6
 	// payloadBytesMax limits the size of a request, and the estimated size of the rows in an answer. If a result is expected to be larger,
 	// the gateway reads the tables itself, in pages.
 	payloadBytesMax = 4 << 20
@@ -61,6 +61,10 @@ type request struct {
 	// anyReplica is true if the gateway has chosen a follower on purpose, to spread the load. mayEnd is true if a stored procedure in the
 	// statement may commit or roll back the transaction (session.Frame.MayEndTransaction).
 	anyReplica, mayEnd bool
+	// hasTempSchema is true if the session has an empty temporary schema, which only its own node knows.
+	hasTempSchema bool
+	// unnamedCursors is Session.UnnamedCursors.
+	unnamedCursors int
 
 	// draws has the session's values for currval, if the statement may need them.
 	draws    []query.Draw
@@ -122,7 +126,8 @@ func (r *request) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.fingerprint, &r.signature)
 	c.Bytes(&r.settings)
 	c.String(&r.modes.isolation)
-	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze, &r.urgent, &r.anyReplica, &r.mayEnd)
+	c.Bools(&r.modes.readOnly, &r.modes.deferrable, &r.analyze, &r.urgent, &r.anyReplica, &r.mayEnd, &r.hasTempSchema)
+	kv.CodeInts(c, &r.unnamedCursors)
 	kv.CodeInts(c, &r.clock.txn, &r.clock.statement, &r.clock.uuid)
 	c.TraceParent(&r.trace)
 	c.String(&r.text)
@@ -215,6 +220,8 @@ type result struct {
 	chunks   [][]byte
 	draws    []query.Draw
 	uuidTime int64
+	// cursorsOpened is the number by which Session.UnnamedCursors has grown.
+	cursorsOpened int
 }
 
 // measurements are the figures of one remote executor for EXPLAIN ANALYZE.
@@ -266,6 +273,7 @@ func codeMessages(c *kv.Coder, list *[]sqlstate.Error) {
 
 func (r *result) code(c *kv.Coder) {
 	kv.CodeInts(c, &r.count, &r.uuidTime)
+	kv.CodeInts(c, &r.cursorsOpened)
 	for i := range kv.CodeList(c, &r.chunks) {
 		c.Bytes(&r.chunks[i])
 	}

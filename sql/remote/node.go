@@ -39,6 +39,8 @@ type Session struct {
 	Executor *query.Executor
 	// CloseCursors closes the cursors, and reports whether there were any.
 	CloseCursors func() bool
+	// UnnamedCursors counts the cursors that routines have opened without a name.
+	UnnamedCursors *int
 	// Notify runs NOTIFY. TakeNotifications removes the notifications of the transaction, and returns their channels and payloads.
 	Notify            func(channel, payload string) error
 	TakeNotifications func() [][2]string

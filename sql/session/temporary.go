@@ -15,6 +15,8 @@ import (
 type Temporary struct {
 	// Schema is the schema of the temporary objects, or 0 if there is none.
 	Schema catalog.ID
+	// OnGateway is set in a remote executor if the client's session has such a schema. The catalog of this node lacks it.
+	OnGateway bool
 	// Space is the session's share of the disk space for the temporary files of queries.
 	Space *run.TempSpace
 

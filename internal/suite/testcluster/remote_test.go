@@ -363,6 +363,21 @@ func TestStateOfRemoteExecutors(t *testing.T) {
 		_, err := s.Exec(t.Context(), "PREPARE TRANSACTION 'p'")
 		require.ErrorContains(t, err, "NOTIFY", "the session has the notifications")
 
+		exec(t, s, `CREATE FUNCTION portal() RETURNS text LANGUAGE plpgsql AS $$
+			DECLARE c refcursor; BEGIN OPEN c FOR SELECT FROM t; CLOSE c; RETURN c; END $$`)
+		for i := range 4 {
+			require.Equal(t, [][]string{{fmt.Sprintf("<unnamed portal %d>", i+1)}}, exec(t, s, "SELECT portal() FROM t"))
+		}
+
+		exec(t, s, "CREATE TEMP TABLE gone () ON COMMIT DROP")
+		schema := exec(t, s, "SELECT pg_my_temp_schema()")[0][0]
+		for _, e := range []string{
+			"current_schemas(true)", "to_regnamespace('pg_temp')", "has_schema_privilege('pg_temp', 'CREATE')",
+			"('pg_' || repeat('temp', id))::regnamespace::oid", "(" + schema + " * id)::regnamespace::text",
+		} {
+			require.Equal(t, exec(t, s, "SELECT "+e+" FROM (SELECT 1) one (id)"), exec(t, s, "SELECT "+e+" FROM t"), e)
+		}
+
 		exec(t, s, "CREATE DATABASE staging")
 		exec(t, s, "ALTER DATABASE staging SET spanlite.remote_execution = always")
 		inDatabase(t, c, 1, "staging", "CREATE TABLE t AS SELECT 1")

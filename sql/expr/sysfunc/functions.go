@@ -36,6 +36,11 @@ type call struct {
 	args  []types.Datum
 }
 
+func newCall(h Host, ec *expr.EvalContext, typed *expr.Call, args []types.Datum) *call {
+	h.RequireAllSchemas()
+	return &call{host: h, ec: ec, coll: h.Catalog(), typed: typed, args: args}
+}
+
 // id returns argument i as an OID of the catalog.
 func (c *call) id(i int) catalog.ID { return catalog.ID(c.args[i].OID()) }
 
@@ -51,8 +56,7 @@ func Functions[S any](host func(S) Host) []*expr.Function {
 	add := func(table map[string]body, traits expr.Traits) {
 		for signature, run := range table {
 			for _, f := range expr.SystemFunc(signature, func(s S, ec *expr.EvalContext, c *expr.Call, args []types.Datum) (types.Datum, error) {
-				h := host(s)
-				return run(&call{host: h, ec: ec, coll: h.Catalog(), typed: c, args: args})
+				return run(newCall(host(s), ec, c, args))
 			}) {
 				f.Calls |= traits
 				all = append(all, f)
@@ -63,8 +67,7 @@ func Functions[S any](host func(S) Host) []*expr.Function {
 	add(inputChecks, expr.ChecksDomain)
 	for signature, run := range setFunctions {
 		all = append(all, expr.SystemSetFunc(signature, func(s S, ec *expr.EvalContext, args []types.Datum) ([]types.Row, error) {
-			h := host(s)
-			return run(&call{host: h, ec: ec, coll: h.Catalog(), args: args})
+			return run(newCall(host(s), ec, nil, args))
 		})...)
 	}
 	for _, signature := range refused {
