@@ -27,7 +27,12 @@ func (e *evaluation) storeWrite(i int, o *kv.Op) (err error) {
 	if t.Anchor == nil {
 		return errNoAnchor
 	}
-	if o.Lock != kv.LockNone || t.Isolation == kv.RepeatableRead || t.Isolation == kv.Serializable && t.Spilled && o.IfAbsent {
+	if !lock.Free && isSpilledInsert(t, o) {
+		if refused, err := e.refuseOrLock(i, o); refused || err != nil {
+			return err
+		}
+	}
+	if o.Lock != kv.LockNone || t.Isolation == kv.RepeatableRead || t.Isolation == kv.Serializable && isSpilledInsert(t, o) {
 		if err := e.mayOverwrite(o, lock); err != nil {
 			return err
 		}

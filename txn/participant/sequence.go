@@ -279,10 +279,16 @@ func (p *Participant) sequenceWrite(req *replica.Request, c *mvcc.Cursor, i int)
 	if s := &st.locks[i]; s.Held && s.ReadKnown {
 		return true, nil // the locking read has passed the spilled versions
 	}
-	if ok, err = p.passSpilledLock(req, c, o, o.Key, writeWait(b)); !ok || st.locks[i].Free {
-		return ok, err
+	if ok, err = p.passSpilledLock(req, c, o, o.Key, writeWait(b)); !ok || st.locks[i].Free || isSpilledInsert(b.Txn, o) {
+		return ok, err // refuseOrLock must read the key of an insert first
 	}
-	ok, err = p.locks.Acquire(&st.waiter, o.Key, st.identity(req), writeStrength(o), o.Seq, writeWait(b))
+	return p.acquireForWrite(req, o)
+}
+
+// acquireForWrite requests the lock that the write o needs. It reports whether the lock was granted.
+func (p *Participant) acquireForWrite(req *replica.Request, o *kv.Op) (ok bool, err error) {
+	st := stateOf(req)
+	ok, err = p.locks.Acquire(&st.waiter, o.Key, st.identity(req), writeStrength(o), o.Seq, writeWait(req.Batch))
 	st.waiting = !ok && err == nil
 	return ok, err
 }
@@ -400,10 +406,14 @@ func (p *Participant) Finish(req *replica.Request, err error) {
 			default:
 				p.finish(t.ID, 0)
 			}
-			if st.status == kv.TxnCommitted {
+			switch {
+			case t.Spilled && p.r.Spills().IsPending(t.ID):
+				// The provisional versions lock their rows until decideSpill, which also releases these locks. A waiter that woke up
+				// now would find the other rows still locked, and fail with NOWAIT or skip them.
+			case st.status == kv.TxnCommitted:
 				p.heldUntilCommit(t, everything)
 				p.locks.ReleaseCommitted(t, p.r.Clock().Peek())
-			} else {
+			default:
 				p.locks.ReleaseTxn(t.ID)
 			}
 		}

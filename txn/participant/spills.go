@@ -45,6 +45,30 @@ func (e *evaluation) writeSpilled(o *kv.Op, w *mvcc.IntentRequest) (hlc.Timestam
 	return ts, err
 }
 
+// isSpilledInsert reports whether o is a write of a large statement whose key the leaseholder must check for a duplicate. t may be nil.
+func isSpilledInsert(t *kv.TxnMeta, o *kv.Op) bool { return t != nil && t.Spilled && o.IfAbsent }
+
+// refuseOrLock handles such a write if another transaction has locked its key.
+//
+// As in PostgreSQL, an INSERT must not wait for a transaction that has only locked the duplicate, for example to check a foreign key. So a
+// key with a committed value is refused at once. The holder may be deleting the row, but the gateway checks each refused key again, waits
+// for its writer, and then repeats the write (txn/bulk.go). For any other key, the write needs the lock.
+func (e *evaluation) refuseOrLock(i int, o *kv.Op) (refused bool, err error) {
+	e.readOptions(&e.st.get, hlc.Max)
+	res, err := e.c.Get(o.Key, &e.st.get)
+	if err != nil {
+		return false, e.withNext(i, err)
+	}
+	if res.Found && res.TS != 0 { // an own version may come from an earlier attempt of this request
+		o.Result, o.TS = o.Result|kv.Exists, res.TS
+		return true, nil
+	}
+	if granted, err := e.p.acquireForWrite(e.req, o); granted || err != nil {
+		return false, err
+	}
+	return false, replica.ErrConflict
+}
+
 // noteSpilled records the key and the timestamp of a large transaction's new provisional version in that transaction's status entry for
 // this range (mvcc.Spill). All writes of one batch share one change of this entry.
 func (e *evaluation) noteSpilled(key keys.Key, ts hlc.Timestamp) {

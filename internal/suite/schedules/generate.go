@@ -45,7 +45,8 @@ var (
 	merges           = feature("merges")
 	inserts          = feature("inserts") // without ON CONFLICT, so the key often exists
 	deletes          = feature("deletes")
-	reinserts        = feature("reinserts") // DELETE and INSERT of one key in a row; "deletes" can also cause this by chance
+	reinserts        = feature("reinserts")    // DELETE and INSERT of one key in a row; "deletes" can also cause this by chance
+	bulkInserts      = feature("bulk-inserts") // several batches of rows, whose keys a session that spills checks only in its writes
 	keyUpdates       = feature("key-updates")
 	uniqueUpdates    = feature("unique-updates") // updates of the column k
 	rowLocks         = feature("row-locks")
@@ -404,6 +405,12 @@ func (g *generator) script(common part, locksTable, mayBlockReaders bool) (steps
 			return fmt.Sprintf("delete from %s where id = %d; insert into %[1]s values (%[2]d, %[3]d, %[4]d)", table, id, key, g.IntN(100))
 		}
 		weave(oneOf(g, []string{replace(key), move(key, other)}, []string{move(key, other), replace(other)})...)
+	}
+	if g.on(bulkInserts) && g.on(inserts) && g.oneIn(6) {
+		g.names++
+		table, fresh := tables[g.table(0)], 100*g.names
+		weave(fmt.Sprintf("insert into %s select id, null::int, 0 from generate_series(%d, %[2]d + 2) id union all select %s, null, 1",
+			table, fresh, g.key(scope{})))
 	}
 	declares := g.on(cursors) && g.oneIn(4)
 	if declares {

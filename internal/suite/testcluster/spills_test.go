@@ -81,6 +81,11 @@ func TestSpilledLocks(t *testing.T) {
 			{insert, update, "", "UPDATE 1000"},
 			{insert, "INSERT INTO child VALUES (1001)", "", "23503"},
 			{insert, "INSERT INTO t VALUES (1001)", "ROLLBACK TO s", "INSERT 0 1"},
+			// A large INSERT does not wait for a transaction that has only locked the duplicate.
+			{"INSERT INTO child VALUES (1000)", "INSERT INTO t SELECT g, 1, -g FROM generate_series(21000, 1000, -1) g", "", "23505"},
+			{"SELECT FROM t WHERE id = 1000 FOR SHARE", "INSERT INTO t SELECT g, 1, -g FROM generate_series(1000, 21000) g", "", "23505"},
+			{"DELETE FROM t WHERE id = 1000", "INSERT INTO t SELECT g, 1, -g FROM generate_series(1000, 21000) g", "COMMIT", "INSERT 0 20001"},
+			{"INSERT INTO t VALUES (1000)", "INSERT INTO t SELECT g, 1, -g FROM generate_series(1000, 21000) g", "COMMIT", "23505"},
 			{insert, "INSERT INTO t VALUES (0, 0, 1001)", "COMMIT", "23505"},
 			// A large INSERT also waits for the transaction that removes a duplicate, and reports a duplicate before a later error.
 			{"DELETE FROM t WHERE id = 4000", "INSERT INTO t SELECT -g, 1, g FROM generate_series(24000, 4000, -1) g", "COMMIT", "INSERT 0 20001"},
@@ -224,5 +229,23 @@ func TestSerializableCommitBesideOldReader(t *testing.T) {
 			exec(t, reader, "SELECT v, pg_sleep(0.001) FROM t WHERE id = 1")
 		}
 		require.NoError(t, <-committed)
+	})
+}
+
+// TestSpilledLocksEndTogether wakes a statement by the end of a large transaction. It must then find none of the transaction's rows locked.
+func TestSpilledLocksEndTogether(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		c, writer, other, id := startSpilling(t)
+		moveLease(t, c, id, 2) // the statement is faster than a round of consensus
+		separate(c, func(int, int) time.Duration { return 10 * time.Millisecond })
+		exec(t, other, `CREATE FUNCTION lock_rest() RETURNS bigint LANGUAGE sql AS $$
+			SELECT FROM t WHERE id = 1 FOR UPDATE; SELECT count(*) FROM (SELECT FROM t FOR UPDATE NOWAIT) $$`)
+		for _, end := range []string{"COMMIT", "ROLLBACK"} {
+			exec(t, writer, "BEGIN; UPDATE t SET v = v + 1 WHERE id > 1; SELECT FROM t WHERE id = 1 FOR SHARE")
+			waits, outcome := begun(t, other, "SELECT lock_rest()")
+			require.True(t, waits)
+			exec(t, writer, end)
+			require.Equal(t, "SELECT 1", outcome(), end)
+		}
 	})
 }
