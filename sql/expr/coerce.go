@@ -100,6 +100,9 @@ func coerceUnknown(s *types.Settings, e Expr, to *types.T, context types.CastCon
 	switch e := e.(type) {
 	case *Const:
 		if e.Value.IsNull() {
+			if e.Converted != nil && to.Kind != 'p' {
+				e.Converted.T = to
+			}
 			return &Const{T: to}, true, nil
 		}
 		d, readClock, err := types.ParseLiteral(to.ForInput(), string(e.Value.Bytes()), s)

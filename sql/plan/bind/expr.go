@@ -55,7 +55,11 @@ func (b *binder) bindExpr(e ast.Expr) (expr.Expr, error) {
 	}
 	switch e := e.(type) {
 	case *ast.Null:
-		return expr.NewNull(), nil
+		c := &expr.Const{T: types.Unknown}
+		if b.storing() {
+			c.Converted = &expr.Const{T: types.Unknown}
+		}
+		return c, nil
 	case *ast.Bool:
 		return expr.NewConst(types.Bool, types.NewBool(e.Value)), nil
 	case *ast.Number:

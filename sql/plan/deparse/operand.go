@@ -268,6 +268,9 @@ func argType(c *expr.Call, i int) *types.T {
 // operator returns the operand types of the operator that is selected for operands of the types left and right.
 func (p *printer) operator(name string, left, right *types.T) (l, r *types.T) {
 	op, err := p.Plan.Registry.FindOperator(name, left, right)
+	if err != nil && left != nil { // a literal beside a domain has the base type
+		op, err = p.Plan.Registry.FindOperator(name, left.Basic(), right.Basic())
+	}
 	if err != nil {
 		return left, right
 	}

@@ -337,12 +337,12 @@ func (r resolver) constant(e ast.Expr) ast.Expr {
 	return e
 }
 
-// constOf returns the stored form of a constant, or nil if its type is not known.
+// constOf returns the stored form of a constant, or nil if it is NULL or its type is not known.
 func constOf(c *expr.Const) *ast.Const {
 	t := c.T.Basic()
 	k := &ast.Const{Type: ast.OID(t.OID), Typmod: t.Typmod}
 	switch {
-	case t.OID == types.OIDUnknown || t.Kind == 'p':
+	case t.OID == types.OIDUnknown || t.Kind == 'p' || c.Value.IsNull():
 		return nil
 	case t.IsReg():
 		k.Object = ast.OID(c.Value.Int())

@@ -26,7 +26,7 @@ func (n *Notes) NoteListPart(e *ast.In, items []int) {
 		return
 	}
 	part := listPart{items: items}
-	if c, ok := n.Exprs[withoutCollate(e.X)].(*expr.Const); ok && c.Converted != nil {
+	if c, ok := n.Exprs[withoutCollate(e.X)].(*expr.Const); ok && c.Converted != nil && !c.Value.IsNull() {
 		part.literal = &expr.Const{T: c.T, Value: c.Value, Converted: new(*c.Converted)}
 	}
 	// The binder may bind an expression again, for example in GROUP BY.

@@ -25,3 +25,15 @@ create trigger literals before insert on t for each row when (new.r in (0.1, 0.5
 insert into t values (0.1, 0.1);
 select * from seen order by name;
 select pg_get_triggerdef(oid) from pg_trigger where tgrelid = 't'::regclass order by tgname;
+
+-- The text of a view gives NULL the type of its comparison.
+create domain whole as int;
+create table typed (w whole, i int, d date);
+insert into typed values (1, 1, '2020-01-01');
+-- @each test = null in (select i from typed) | null <> all (select d from typed) | (null, 1) in (select i, i from typed) | (null, '1') = (select i, i from typed) | w in (null) | null in (w, i) | w between null and 2 | nullif(w, null) | (w, d) = (null, null) | case w when null then 1 end | row(null, w)::text | row(null, 1, null)::typed
+do $$ begin
+  create view tested as select {test} as result from typed;
+  execute 'create view tested_again as ' || pg_get_viewdef('tested');
+  raise notice '% %', (table tested), (table tested_again);
+  drop view tested, tested_again;
+end $$;
