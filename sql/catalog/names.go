@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spanlite/spanlite/kv"
 	"github.com/spanlite/spanlite/sql/quote"
@@ -136,6 +137,9 @@ func (c *Collection) Role(ctx context.Context, name string) (*Role, error) {
 
 // LookupSchema returns the schema with the name in the session's database, or nil if there is none.
 func (c *Collection) LookupSchema(ctx context.Context, name string) (*Schema, error) {
+	if strings.HasPrefix(name, tempAlias) {
+		c.Path.RequireTemp()
+	}
 	switch name {
 	case PgCatalogName:
 		return pgCatalogSchema, nil

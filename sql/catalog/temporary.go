@@ -39,6 +39,16 @@ type TempSession struct {
 	Changing func(ID)
 	// Lost ends the session, because its committed changes could not be published.
 	Lost func(cause error)
+	// Require implements SearchPath.RequireTemp.
+	Require func()
+}
+
+// RequireTemp precedes each use of the temporary schema other than the search for an unqualified name. It ends the statement if the schema
+// exists only on another node (package remote). Such a schema is empty, so the search does not need it.
+func (p *SearchPath) RequireTemp() {
+	if p.Session != nil {
+		p.Session.Require()
+	}
 }
 
 // ErrOtherTemp returns the error for a use of the rows of another session.

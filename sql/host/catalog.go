@@ -49,13 +49,6 @@ func (h *Catalog) Event() *catalog.Event { return h.State.Event }
 // HidesRows implements sysfunc.Host.
 func (h *Catalog) HidesRows(t *catalog.Table) bool { return h.Access.HidesRows(t) }
 
-// RequireAllSchemas implements sysfunc.Host.
-func (h *Catalog) RequireAllSchemas() {
-	if h.State.Temp.OnGateway {
-		_ = h.State.RequireGateway()
-	}
-}
-
 // PlanContext implements sysfunc.Host. Any role may have written the definitions, so the context can run no user-defined code.
 func (h *Catalog) PlanContext(coll *catalog.Collection) *bind.Context {
 	pc := h.Planner.Context(coll, nil)

@@ -168,7 +168,7 @@ func New(ctx context.Context, node *Node, args Args, client Client) (*State, err
 		Database: expr.Database{Name: args.Database, Alphabet: db.Locale.Collation().Alphabet()},
 	}
 	s.SetTurnOwner(func() (uint32, bool) { return args.PID, s.Txn.HasLocks() })
-	s.Temp.open(node, s.LoginUserID, s.admitTemporary, s.LoseTemporary)
+	s.Temp.open(node, s.LoginUserID, s.admitTemporary, s.LoseTemporary, s.RequireGateway)
 	s.Ctx.store = s.Temp.store
 	s.Vars.Conversion.Meter = &types.Meter{Interrupted: s.Eval.Canceled, Memory: s.Memory.Pool}
 	return s, nil

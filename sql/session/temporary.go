@@ -31,7 +31,7 @@ type Temporary struct {
 	written int64
 }
 
-func (t *Temporary) open(node *Node, login catalog.ID, admit func(keys.Key, int) error, lost func(error)) {
+func (t *Temporary) open(node *Node, login catalog.ID, admit func(keys.Key, int) error, lost func(error), needsGateway func() error) {
 	t.Space = node.Temp.SessionShare()
 	t.store = temporary.New(temporary.Config{Object: catalog.ObjectOfKey, Admit: admit, Budget: &node.TempMemory, NewFile: func() (temporary.File, error) {
 		return node.Temp.SessionShare().NewFile()
@@ -43,6 +43,11 @@ func (t *Temporary) open(node *Node, login catalog.ID, admit func(keys.Key, int)
 		t.changed[id] = true
 		t.store.Add(uint32(id))
 	}}
+	t.session.Require = func() {
+		if t.OnGateway {
+			_ = needsGateway() // it cancels the statement
+		}
+	}
 }
 
 // TidyTemporary follows each transaction, once its changes of the catalog are published. It deletes the data that no descriptor refers to.

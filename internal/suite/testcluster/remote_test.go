@@ -370,10 +370,13 @@ func TestStateOfRemoteExecutors(t *testing.T) {
 		}
 
 		exec(t, s, "CREATE TEMP TABLE gone () ON COMMIT DROP")
+		exec(t, s, `CREATE FUNCTION failure(query text) RETURNS text LANGUAGE plpgsql AS $$
+			BEGIN EXECUTE query; EXCEPTION WHEN OTHERS THEN RETURN SQLSTATE; END $$`)
 		schema := exec(t, s, "SELECT pg_my_temp_schema()")[0][0]
 		for _, e := range []string{
 			"current_schemas(true)", "to_regnamespace('pg_temp')", "has_schema_privilege('pg_temp', 'CREATE')",
 			"('pg_' || repeat('temp', id))::regnamespace::oid", "(" + schema + " * id)::regnamespace::text",
+			"failure('SELECT pg_temp.f()')", "failure('SELECT 1::" + exec(t, s, "SELECT "+schema+"::regnamespace")[0][0] + ".x')",
 		} {
 			require.Equal(t, exec(t, s, "SELECT "+e+" FROM (SELECT 1) one (id)"), exec(t, s, "SELECT "+e+" FROM t"), e)
 		}

@@ -37,8 +37,9 @@ type call struct {
 }
 
 func newCall(h Host, ec *expr.EvalContext, typed *expr.Call, args []types.Datum) *call {
-	h.RequireAllSchemas()
-	return &call{host: h, ec: ec, coll: h.Catalog(), typed: typed, args: args}
+	coll := h.Catalog()
+	coll.Path.RequireTemp() // many functions show schemas
+	return &call{host: h, ec: ec, coll: coll, typed: typed, args: args}
 }
 
 // id returns argument i as an OID of the catalog.

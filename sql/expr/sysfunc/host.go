@@ -16,9 +16,6 @@ type Host interface {
 	Context() context.Context
 	// Catalog returns the catalog as the session sees it.
 	Catalog() *catalog.Collection
-	// RequireAllSchemas precedes each use of Catalog that may concern the temporary schema. It ends the statement of a remote executor that
-	// lacks this schema.
-	RequireAllSchemas()
 	// QueryCatalog returns the catalog at the snapshot of the running query. As in PostgreSQL, only comments, views and rules come from it.
 	QueryCatalog() (*catalog.Collection, error)
 	Registry() *expr.Registry

@@ -74,7 +74,6 @@ func (n Names) LookupReg(t *types.T, text string) (types.OID, error) {
 		if full.Schema != "" {
 			return 0, sqlstate.New(sqlstate.InvalidName, "invalid name syntax")
 		}
-		n.host.RequireAllSchemas()
 		sc, err := coll.Schema(ctx, full.Name)
 		if err != nil {
 			return 0, err
@@ -293,7 +292,7 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 			return name, true
 		}
 	case types.OIDRegnamespace, types.OIDRegrole:
-		n.host.RequireAllSchemas()
+		coll.Path.RequireTemp()
 		if d := coll.ByID(catalog.ID(oid)); d != nil {
 			return quote.Ident(d.Head().Name), true
 		}
