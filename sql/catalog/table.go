@@ -790,19 +790,27 @@ type StoredQuery struct {
 	// dependencies. The table contains its result as of the last refresh.
 	Query     string       `d:"16"`
 	QueryDeps []Dependency `d:"18"`
-	// Populated means that the materialized view has been refreshed.
-	Populated bool `d:"19"`
-	// Filling is set while a transaction inserts the result of Query. The functions of the query must not read a part of the rows.
-	Filling bool `d:"38"`
+	Contents  ViewContents `d:"19"`
 }
+
+// ViewContents says which rows a materialized view has.
+type ViewContents uint8
+
+// The contents of a materialized view.
+const (
+	Unpopulated ViewContents = iota
+	Populated
+	// Filling lasts while a transaction inserts the result of the query. The functions of the query must not read a part of the rows.
+	Filling
+)
 
 // CheckReadable returns error 55000 if t is a materialized view that does not have the result of its query.
 func (t *Table) CheckReadable() error {
 	switch {
-	case t.Filling:
+	case t.Contents == Filling:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "materialized view %q cannot be read while its own query runs", t.Name).
 			WithHint("Use REFRESH MATERIALIZED VIEW CONCURRENTLY.")
-	case t.Materialized() && !t.Populated:
+	case t.Materialized() && t.Contents == Unpopulated:
 		return sqlstate.New(sqlstate.ObjectNotInPrereqState, "materialized view %q has not been populated", t.Name).
 			WithHint("Use the REFRESH MATERIALIZED VIEW command.")
 	}

@@ -181,17 +181,18 @@ func (x *interpreter) evaluate(q *plpgsql.SQL) (types.Datum, *types.T, error) {
 	return d, t, err
 }
 
-// evaluatePlan is like evaluate, with the results of compile. found is false if the query has returned no row.
-func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum) (d types.Datum, t *types.T, found bool, err error) {
+// evaluatePlan is like evaluate, with the results of compile. It also reports whether the query has returned a row.
+func (x *interpreter) evaluatePlan(q *plpgsql.SQL, p Plan, params []types.Datum) (types.Datum, *types.T, bool, error) {
 	result := p.Physical().Result
 	if len(result) != 1 {
 		return types.Null, nil, false, sqlstate.New(sqlstate.SyntaxError, "query returned %d columns", len(result))
 	}
-	t = result[0].T
+	t := result[0].T
 	if e := simpleExpression(p.Physical()); e != nil {
 		d, err := x.evaluateSimple(p, e, params)
 		return d, t, true, err
 	}
+	d, found := types.Null, false
 	rows, err := x.start(p, q.AST, Arguments{Values: params}, func(rows *source) error {
 		d, found = types.Null, false // an earlier attempt may have found a row
 		row, err := rows.next()

@@ -95,7 +95,7 @@ func classRow(r *reader, rel catalog.Relation) pgClassRow {
 	populated := true
 	if t, ok := rel.(*catalog.Table); ok {
 		if t.Materialized() {
-			populated = t.Populated
+			populated = t.Contents != catalog.Unpopulated
 		}
 		row.setSize(r, t)
 	}
@@ -438,7 +438,7 @@ func pgMatviews(r *reader) {
 		}
 		pgMatviewsRow{
 			schemaname: text(r.cat.SchemaName(t.Schema)), matviewname: text(t.Name), matviewowner: text(roleName(r, t.OwnerID())),
-			hasindexes: boolean(len(t.Indexes) > 0), ispopulated: boolean(t.Populated),
+			hasindexes: boolean(len(t.Indexes) > 0), ispopulated: boolean(t.Contents != catalog.Unpopulated),
 			definition: text(r.definer().ViewQuery(r.ctx, r.cat, t.AsView(), false)),
 		}.emit(r)
 	})

@@ -43,16 +43,20 @@ func Refresh(x *change.Txn, stmt *ast.RefreshMaterializedView) error {
 	}
 	t.Reloads++
 	x.Session.Emptied(t.ID)
-	t.Populated, t.Filling = !stmt.NoData, !stmt.NoData
-	t.Freeze(x.Catalog.Txn())
-	if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
-		return err
-	}
-	return fillMaterialized(x, t)
+	return populate(x, t, stmt.NoData)
 }
 
-// fillMaterialized inserts the result of the query, and then clears Filling.
-func fillMaterialized(x *change.Txn, t *catalog.Table) error {
+// populate stores the descriptor of an empty materialized view. It then inserts the result of the query, unless noData is set.
+func populate(x *change.Txn, t *catalog.Table, noData bool) error {
+	t.Freeze(x.Catalog.Txn())
+	if noData {
+		t.Contents = catalog.Unpopulated
+		return x.Catalog.Put(x.Ctx, t)
+	}
+	t.Contents = catalog.Filling
+	if err := x.Catalog.Put(x.Ctx, t); err != nil {
+		return err
+	}
 	name := ast.ObjectName{Schema: x.Catalog.SchemaName(t.Schema), Name: t.Name}
 	all := &ast.SelectCore{Targets: []*ast.Target{{Expr: &ast.Star{}}}, From: []ast.TableExpr{&ast.TableRef{Name: name}}}
 	if err := x.Session.Fill(x.Ctx, t, &ast.Insert{Table: &ast.TableRef{Name: name}, Source: &ast.Select{Body: all}}, nil); err != nil {
@@ -62,7 +66,7 @@ func fillMaterialized(x *change.Txn, t *catalog.Table) error {
 	if err != nil {
 		return err
 	}
-	t.Filling = false
+	t.Contents = catalog.Populated
 	return x.Catalog.Put(x.Ctx, t)
 }
 
@@ -102,7 +106,7 @@ func refreshConcurrently(x *change.Txn, stmt *ast.RefreshMaterializedView, id ca
 			!slices.ContainsFunc(ix.Columns, func(c catalog.IndexColumn) bool { return c.Num == 0 })
 	})
 	switch {
-	case !t.Populated || t.Filling:
+	case t.Contents != catalog.Populated:
 		return sqlstate.New(sqlstate.FeatureNotSupported, "CONCURRENTLY cannot be used when the materialized view is not populated")
 	case stmt.NoData:
 		return sqlstate.New(sqlstate.SyntaxError, "CONCURRENTLY and WITH NO DATA options cannot be used together")

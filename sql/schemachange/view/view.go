@@ -323,12 +323,8 @@ func CreateTableAs(x *change.Txn, stmt *ast.CreateTableAs) error {
 		return err
 	}
 	if stmt.Materialized {
-		t.StoredQuery = catalog.StoredQuery{Query: bound.text, QueryDeps: bound.deps, Populated: !stmt.NoData, Filling: !stmt.NoData}
-		t.Freeze(x.Catalog.Txn())
-		if err := x.Catalog.Put(x.Ctx, t); err != nil || stmt.NoData {
-			return err
-		}
-		return fillMaterialized(x, t)
+		t.Query, t.QueryDeps = bound.text, bound.deps
+		return populate(x, t, stmt.NoData)
 	}
 	if stmt.NoData {
 		return nil
