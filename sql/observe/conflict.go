@@ -183,8 +183,8 @@ func (r *Recorder) explainConflict(err error, e *sqlstate.Error) *sqlstate.Error
 	default:
 		return e
 	}
-	if _, explained := errors.AsType[*sqlstate.Error](err); explained {
-		return e // the error already has its own text
+	if _, converted := errors.AsType[*sqlstate.Error](err); converted && (e.Cause == nil || e.Detail != sqlstate.From(e.Cause).Detail) {
+		return e // the error has its own text. COPY only adds its line to the default text.
 	}
 	out := *e
 	a := r.Activity()

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
 	"github.com/spanlite/spanlite/server"
@@ -247,5 +248,18 @@ func TestSpilledLocksEndTogether(t *testing.T) {
 			exec(t, writer, end)
 			require.Equal(t, "SELECT 1", outcome(), end)
 		}
+	})
+}
+
+// TestConflictOfCopyNamesItsRow checks that the line of a COPY does not replace the explanation of its conflict.
+func TestConflictOfCopyNamesItsRow(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		_, writer, other, _ := startSpilling(t)
+		exec(t, writer, "BEGIN; INSERT INTO t VALUES (0)")
+		exec(t, other, "SET lock_timeout = '1s'")
+		var e *pgconn.PgError
+		require.ErrorAs(t, copyIn(t, other, "COPY t (id) FROM STDIN", "0\n"), &e)
+		require.Contains(t, e.Detail, `row (id)=(0) of table "t"`)
+		require.Equal(t, "COPY t, line 1", e.Where)
 	})
 }
