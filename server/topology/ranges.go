@@ -71,7 +71,8 @@ func (c *View) Ranges(ctx context.Context) ([]RangeInfo, error) {
 		}
 		if f, ok := figures[d.RangeID]; ok {
 			r.Leaseholder = nodes[f.Store]
-			r.Bytes, r.Keys, r.Intents, r.Locks, r.QPS, r.Error = f.Bytes, f.Keys, f.Intents, f.Locks, f.QPS, f.Error
+			r.Bytes, r.Keys = max(f.Bytes, 0), max(f.Keys, 0) // a split can leave an estimate below zero
+			r.Intents, r.Locks, r.QPS, r.Error = f.Intents, f.Locks, f.QPS, f.Error
 			r.Load, r.LastChange, r.Crossing = f.Load, f.LastChange, f.Crossing
 		} else {
 			r.Error = "no leaseholder answers"
