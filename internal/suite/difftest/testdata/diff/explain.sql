@@ -32,3 +32,6 @@ select explained('explain (settings, summary off, costs off, format json) select
 -- The plan of a cursor is that of its query.
 explain (costs off) declare c cursor for select 1;
 fetch c;
+
+-- A node shows the rows that pass its filter.
+explain (analyze, costs off, timing off, summary off, buffers off) select * from generate_series(1, 10) where generate_series > 7;
