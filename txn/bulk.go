@@ -77,6 +77,11 @@ func (r *reading) checkInserted(ctx context.Context, ops []kv.Op) error {
 			}
 			return r.duplicate(ctx, &first)
 		}
+		// The read has locked the key, so the leaseholder no longer compares the deletion with the snapshot (mayOverwrite). A snapshot before
+		// the deletion would show the deleted row beside the new one.
+		if err := r.catchUp(ctx, read.TS, first.Key, false); err != nil {
+			return err
+		}
 		again := refused[:1]
 		if bits.OnesCount(waits) == 1 {
 			again = refused

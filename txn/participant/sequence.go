@@ -272,7 +272,7 @@ func (p *Participant) sequenceLock(req *replica.Request, c *mvcc.Cursor, i int, 
 }
 
 // sequenceWrite checks that no lock of another transaction conflicts with the write at index i. If one does, it queues the request for that
-// lock, and returns false.
+// lock, and returns false. The insert of a large statement does not queue here, because refuseOrLock must first read its key.
 func (p *Participant) sequenceWrite(req *replica.Request, c *mvcc.Cursor, i int) (ok bool, err error) {
 	b, st, o := req.Batch, stateOf(req), &req.Batch.Ops[i]
 	st.locks[i] = p.locks.Check(o.Key, b.Txn, o.Lock)
@@ -280,7 +280,7 @@ func (p *Participant) sequenceWrite(req *replica.Request, c *mvcc.Cursor, i int)
 		return true, nil // the locking read has passed the spilled versions
 	}
 	if ok, err = p.passSpilledLock(req, c, o, o.Key, writeWait(b)); !ok || st.locks[i].Free || isSpilledInsert(b.Txn, o) {
-		return ok, err // refuseOrLock must read the key of an insert first
+		return ok, err
 	}
 	return p.acquireForWrite(req, o)
 }
@@ -408,8 +408,8 @@ func (p *Participant) Finish(req *replica.Request, err error) {
 			}
 			switch {
 			case t.Spilled && p.r.Spills().IsPending(t.ID):
-				// The provisional versions lock their rows until decideSpill, which also releases these locks. A waiter that woke up
-				// now would find the other rows still locked, and fail with NOWAIT or skip them.
+				// Keep the locks until the range has decided the provisional versions. Participant.applied then releases both together.
+				// A waiter that woke up now would find the other rows still locked, and fail with NOWAIT or skip them.
 			case st.status == kv.TxnCommitted:
 				p.heldUntilCommit(t, everything)
 				p.locks.ReleaseCommitted(t, p.r.Clock().Peek())

@@ -48,7 +48,7 @@ func (e *evaluation) writeSpilled(o *kv.Op, w *mvcc.IntentRequest) (hlc.Timestam
 // isSpilledInsert reports whether o is a write of a large statement whose key the leaseholder must check for a duplicate. t may be nil.
 func isSpilledInsert(t *kv.TxnMeta, o *kv.Op) bool { return t != nil && t.Spilled && o.IfAbsent }
 
-// refuseOrLock handles such a write if another transaction has locked its key.
+// refuseOrLock handles an insert of a large statement whose key another transaction has locked.
 //
 // As in PostgreSQL, an INSERT must not wait for a transaction that has only locked the duplicate, for example to check a foreign key. So a
 // key with a committed value is refused at once. The holder may be deleting the row, but the gateway checks each refused key again, waits
@@ -59,7 +59,8 @@ func (e *evaluation) refuseOrLock(i int, o *kv.Op) (refused bool, err error) {
 	if err != nil {
 		return false, e.withNext(i, err)
 	}
-	if res.Found && res.TS != 0 { // an own version may come from an earlier attempt of this request
+	// TS is 0 for the transaction's own write, which may be an earlier attempt of this request. WriteSpilled decides that case.
+	if res.Found && res.TS != 0 {
 		o.Result, o.TS = o.Result|kv.Exists, res.TS
 		return true, nil
 	}

@@ -263,3 +263,27 @@ func TestConflictOfCopyNamesItsRow(t *testing.T) {
 		require.Equal(t, "COPY t, line 1", e.Where)
 	})
 }
+
+// TestSpilledInsertAfterWaitForDeletion inserts a key whose deletion commits while the statement waits for it. The transaction must not see
+// the deleted row beside the new one.
+func TestSpilledInsertAfterWaitForDeletion(t *testing.T) {
+	Simulate(t, func(t *testing.T) {
+		_, writer, other, _ := startSpilling(t)
+		for _, level := range []string{"REPEATABLE READ", "SERIALIZABLE"} {
+			for _, row := range []string{"7, 0, -7", "-7, 0, 7"} { // it has the primary key or the code of the deleted row
+				exec(t, writer, "BEGIN ISOLATION LEVEL "+level+"; SELECT FROM t WHERE id = 1")
+				exec(t, other, "BEGIN; DELETE FROM t WHERE id = 7")
+				waits, outcome := begun(t, writer, "INSERT INTO t SELECT g, 0, g FROM generate_series(2000, 4000) g UNION ALL SELECT "+row)
+				require.True(t, waits)
+				exec(t, other, "COMMIT")
+				if tag := outcome(); tag != "40001" {
+					require.Equal(t, "SERIALIZABLE INSERT 0 2002", level+" "+tag, row)
+					require.Equal(t, [][]string{{"1"}}, exec(t, writer, "SELECT count(*) FROM t WHERE abs(id) = 7"), row)
+					require.Equal(t, exec(t, writer, "SELECT id FROM t WHERE code + 0 = 7"), exec(t, writer, "SELECT id FROM t WHERE code = 7"), row)
+				}
+				exec(t, writer, "ROLLBACK")
+				exec(t, other, "INSERT INTO t VALUES (7, 1, 7)")
+			}
+		}
+	})
+}
