@@ -140,6 +140,11 @@ func (c *Collection) LookupSchema(ctx context.Context, name string) (*Schema, er
 	if strings.HasPrefix(name, tempAlias) {
 		c.Path.RequireTemp()
 	}
+	return c.schemaNamed(ctx, name)
+}
+
+// schemaNamed is LookupSchema without RequireTemp, for the search path.
+func (c *Collection) schemaNamed(ctx context.Context, name string) (*Schema, error) {
 	switch name {
 	case PgCatalogName:
 		return pgCatalogSchema, nil
@@ -192,7 +197,7 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 // nodes know it.
 func (c *Collection) schemaInPath(ctx context.Context, name string) (*Schema, error) {
 	if name != "$user" {
-		return c.LookupSchema(ctx, name)
+		return c.schemaNamed(ctx, name)
 	}
 	sc, _ := c.known(nameKey{c.Path.Database, ClassSchema, c.Path.User}).(*Schema)
 	return sc, nil

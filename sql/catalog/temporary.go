@@ -43,8 +43,8 @@ type TempSession struct {
 	Require func()
 }
 
-// RequireTemp precedes each use of the temporary schema other than the search for an unqualified name. It ends the statement if the schema
-// exists only on another node (package remote). Such a schema is empty, so the search does not need it.
+// RequireTemp precedes each use of the session's temporary schema. A remote executor lacks this schema, so RequireTemp hands its statement
+// back to the gateway (package remote). Unqualified names need no call, because a session with temporary objects sends no statements.
 func (p *SearchPath) RequireTemp() {
 	if p.Session != nil {
 		p.Session.Require()

@@ -183,8 +183,9 @@ func (r *Recorder) explainConflict(err error, e *sqlstate.Error) *sqlstate.Error
 	default:
 		return e
 	}
+	// Keep a detail that a higher layer has written. An error that still has the default detail, such as one from COPY, needs the explanation.
 	if _, converted := errors.AsType[*sqlstate.Error](err); converted && (e.Cause == nil || e.Detail != sqlstate.From(e.Cause).Detail) {
-		return e // the error has its own text. COPY only adds its line to the default text.
+		return e
 	}
 	out := *e
 	a := r.Activity()

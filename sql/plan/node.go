@@ -36,7 +36,7 @@ type Metadata struct {
 	Failure     error
 	// HasNames says that a value has the type name, and thus the collation "C".
 	HasNames bool
-	// HasCollations says that the statement has a COLLATE clause, or a type or a column with a collation.
+	// HasCollations says that the statement has a COLLATE clause, a type or a column with a collation, or a virtual column.
 	HasCollations bool
 }
 

@@ -323,10 +323,11 @@ func (x *interpreter) clear(t *plpgsql.Target) error {
 	if err != nil {
 		return err
 	}
-	if len(path) == 0 || path[0].Field == "" {
-		return x.assignPart(v, nil, types.Null, types.Unknown)
+	steps := 0
+	if len(path) > 0 && path[0].Field != "" {
+		steps = 1
 	}
-	return x.assignPart(v, path[:1], types.Null, types.Unknown)
+	return x.assignPart(v, path[:steps], types.Null, types.Unknown)
 }
 
 // resolveTarget returns the variable of a target, and the path within its value. The first name of the target may be a label.

@@ -142,7 +142,8 @@ func (c *Context) Running() bool {
 	return c.running
 }
 
-// Cancel cancels the running statement. Within a message, it otherwise cancels the next one. See BeginMessage.
+// Cancel cancels the running statement. If a client's cancel request arrives between two statements of a message, it cancels the
+// next one (BeginMessage).
 func (c *Context) Cancel(cause error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

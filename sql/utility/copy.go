@@ -584,7 +584,7 @@ func (u *Runner) copyQuery(st *ast.Copy) (ast.Statement, []string, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	if t, ok := rel.(*catalog.Table); ok && t.CheckReadable() != nil {
+	if t, ok := rel.(*catalog.Table); ok && t.Materialized() && t.Contents == catalog.Unpopulated {
 		return nil, nil, sqlstate.New(sqlstate.FeatureNotSupported, "cannot copy from unpopulated materialized view \"%s\"", t.Name).
 			WithHint("Use the REFRESH MATERIALIZED VIEW command.")
 	}

@@ -291,8 +291,10 @@ func (n Names) RegName(t *types.T, oid types.OID) (string, bool) {
 		if name := system.TypeName(oid); name != "" {
 			return name, true
 		}
-	case types.OIDRegnamespace, types.OIDRegrole:
+	case types.OIDRegnamespace:
 		coll.Path.RequireTemp()
+		fallthrough
+	case types.OIDRegrole:
 		if d := coll.ByID(catalog.ID(oid)); d != nil {
 			return quote.Ident(d.Head().Name), true
 		}

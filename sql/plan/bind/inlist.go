@@ -119,7 +119,7 @@ func (l *inList) parts() [][]int {
 // test returns the comparison of x with the items of a part.
 func (l *inList) test(s *types.Settings, registry *expr.Registry, part []int, not bool) (expr.Expr, error) {
 	items := lists.Map(part, func(i int) expr.Expr { return l.items[i] })
-	if !slices.Equal(part, l.shared) || !formArray(items) {
+	if !slices.Equal(part, l.shared) || !suitArrayScan(items) {
 		return registry.NewIn(s, l.x, items, not)
 	}
 	elems, err := expr.CoerceAll(s, "IN", items, l.t)
@@ -133,8 +133,8 @@ func (l *inList) test(s *types.Settings, registry *expr.Registry, part []int, no
 	return registry.NewScalarArray(s, op, l.x, &expr.ArrayExpr{Elems: elems, T: types.ArrayOf(l.t)}, not)
 }
 
-// formArray reports whether items such as $1 and f() should become an array, which an index scan can use. NewIn handles lists of literals.
-func formArray(items []expr.Expr) bool {
+// suitArrayScan reports whether items such as $1 and f() should become an array, which an index scan can use. NewIn handles lists of literals.
+func suitArrayScan(items []expr.Expr) bool {
 	unfit := func(e expr.Expr) bool {
 		return !expr.IsRowIndependent(e) || e.Type().IsArray() || e.Type().Family == types.FamRecord
 	}
@@ -171,7 +171,7 @@ func (o ownColumns) virtualIn(n plan.Node) (found bool) {
 		id := virtualColumn(e)
 		return id != plan.NoCol && o.level.defines(id) || ok && o.virtualIn(q.Plan.(*plan.Subplan).Root)
 	}
-	if !o.md.HasCollations { // each reference to a virtual column sets it
+	if !o.md.HasCollations {
 		return false
 	}
 	plan.EachExpr(n, func(e expr.Expr) { found = found || plan.Contains(e, isOwn) })
