@@ -153,6 +153,8 @@ func (p *Parser) rwTableFactor() {
 		p.emit(")", at)
 		p.Alias(&f.Alias)
 		p.rwDerived(carrier{kind: cAlias, tok: int32(at), node: f})
+	case p.IsWordAt(0, "xmltable") && p.PeekAt(1).Kind == '(':
+		p.Unsupported(p.TokPos(at), "XMLTABLE")
 	case p.IsTableFunc():
 		f := &ast.FuncTable{Pos: p.TokPos(at), Lateral: lateral, Funcs: make([]ast.FuncTableItem, 1)}
 		p.emit("( SELECT", at)
