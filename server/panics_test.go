@@ -37,7 +37,7 @@ func (l *errorLog) has(text string) bool {
 	return strings.Contains(l.text.String(), text)
 }
 
-// TestPlantedPanics plants a panic in each kind of background work, and checks that all three nodes keep serving.
+// TestPlantedPanics plants a panic in six kinds of background work, and checks that all three nodes keep serving.
 func TestPlantedPanics(t *testing.T) {
 	t.Parallel()
 	// The bug strikes only below the function that planted names.
