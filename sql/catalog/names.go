@@ -140,11 +140,6 @@ func (c *Collection) LookupSchema(ctx context.Context, name string) (*Schema, er
 	if strings.HasPrefix(name, tempAlias) {
 		c.Path.RequireTemp()
 	}
-	return c.schemaNamed(ctx, name)
-}
-
-// schemaNamed is LookupSchema without RequireTemp, for the search path.
-func (c *Collection) schemaNamed(ctx context.Context, name string) (*Schema, error) {
 	switch name {
 	case PgCatalogName:
 		return pgCatalogSchema, nil
@@ -196,10 +191,16 @@ func (c *Collection) SearchSchemas(ctx context.Context, implicit bool) ([]*Schem
 // exist, so each new statement would ask the key space for it. That is unnecessary, because each schema change waits until all
 // nodes know it.
 func (c *Collection) schemaInPath(ctx context.Context, name string) (*Schema, error) {
-	if name != "$user" {
-		return c.schemaNamed(ctx, name)
+	var d Descriptor
+	switch name {
+	case "$user":
+		d = c.known(nameKey{c.Path.Database, ClassSchema, c.Path.User})
+	case tempAlias: // a search needs no RequireTemp
+		d = c.ByID(c.Path.TempSchema)
+	default:
+		return c.LookupSchema(ctx, name)
 	}
-	sc, _ := c.known(nameKey{c.Path.Database, ClassSchema, c.Path.User}).(*Schema)
+	sc, _ := d.(*Schema)
 	return sc, nil
 }
 
