@@ -114,9 +114,10 @@ type changeGenerator struct {
 
 var randomNumber = regexp.MustCompile(`#\d+`)
 
-func (g *changeGenerator) statement() string {
+// statement returns a random change, and reports whether it changes the schema.
+func (g *changeGenerator) statement() (_ string, alters bool) {
 	list := rowChanges
-	if g.rng.IntN(6) == 0 {
+	if alters = g.rng.IntN(6) == 0; alters {
 		list = g.schemaChanges
 	}
 	text := strings.ReplaceAll(list[g.rng.IntN(len(list))], "@", strconv.Itoa(g.rng.IntN(20)))
@@ -125,18 +126,25 @@ func (g *changeGenerator) statement() string {
 		return strconv.Itoa(g.rng.IntN(limit))
 	})
 	if rest, ok := strings.CutPrefix(text, "*"); ok {
-		return fmt.Sprintf("SELECT pg_logical_emit_message(true, '%s', 'begin'); %s; SELECT pg_logical_emit_message(true, '%[1]s', 'end')", anyOrder, rest) + afterMessage
+		return fmt.Sprintf("SELECT pg_logical_emit_message(true, '%s', 'begin'); %s; SELECT pg_logical_emit_message(true, '%[1]s', 'end')", anyOrder, rest) + afterMessage, alters
 	}
-	return text
+	return text, alters
 }
 
 // transaction runs one transaction. After an error, it returns to the last savepoint, or rolls back.
 func (g *changeGenerator) transaction() {
+	altered := false
+	change := func() bool {
+		text, alters := g.statement()
+		altered = altered || alters
+		return g.exec(text)
+	}
 	if g.rng.IntN(5) == 0 {
-		g.exec(g.statement())
+		change()
 		return
 	}
-	g.exec("BEGIN ISOLATION LEVEL " + []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}[g.rng.IntN(3)])
+	level := []string{"READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"}[g.rng.IntN(3)]
+	g.exec("BEGIN ISOLATION LEVEL " + level)
 	savepoints := 0
 	for range 1 + g.rng.IntN(8) {
 		switch n := g.rng.IntN(10); {
@@ -149,7 +157,7 @@ func (g *changeGenerator) transaction() {
 		case n == 3 && savepoints > 0:
 			g.exec(fmt.Sprint("RELEASE s", savepoints))
 			savepoints--
-		case g.exec(g.statement()):
+		case change():
 		case savepoints == 0 || !g.exec(fmt.Sprint("ROLLBACK TO s", savepoints)):
 			g.exec("ROLLBACK")
 			return
@@ -161,7 +169,7 @@ func (g *changeGenerator) transaction() {
 	switch n := g.rng.IntN(20); {
 	case n == 0:
 		g.exec("ROLLBACK")
-	case n == 1 && g.prepares:
+	case n == 1 && g.prepares && !(altered && level == "SERIALIZABLE"): // PREPARE refuses this (docs/known-faults.md)
 		if g.exec("PREPARE TRANSACTION 'p'") {
 			g.exec([]string{"COMMIT", "COMMIT", "ROLLBACK"}[g.rng.IntN(3)] + " PREPARED 'p'")
 		}
